@@ -145,7 +145,8 @@ let package = Package(
         .target(
             name: "MetadataStore",
             dependencies: [
-                "CRocksDB", "CRocksReads", "Register", "Runtime", "StoreModel", "Wire", .nioPosix, .logging,
+                "CRocksDB", "CRocksReads", "Encryption", "Register", "Runtime", "StoreModel", "Wire", .nioPosix,
+                .logging,
             ],
             path: "Sources/Storage/MetadataStore"
         ),
@@ -349,7 +350,9 @@ let package = Package(
         ),
         .testTarget(
             name: "S3ClientTests",
-            dependencies: ["EnvironmentSupport", "ObjectStore", "S3Client", "S3Protocol", "StoreModel", .nioCore],
+            dependencies: [
+                "EnvironmentSupport", "ObjectStore", "OutgoingHTTP", "S3Client", "S3Protocol", "StoreModel", .nioCore,
+            ],
             path: "Tests/API/S3ClientTests"
         ),
 
@@ -410,7 +413,7 @@ let package = Package(
             name: "RemotesAPI",
             dependencies: [
                 "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "MetadataClient", "ObjectStore",
-                "OutgoingHTTP", "S3Client", "S3Gateway", "S3Protocol", "StoreModel", .arguments, .nioCore, .nioHTTP1,
+                "OutgoingHTTP", "S3Client", "StoreModel", .arguments, .nioHTTP1,
             ],
             path: "Sources/Features/Remotes/API"
         ),
@@ -665,8 +668,8 @@ let package = Package(
         .executableTarget(
             name: "triolet-chaos",
             dependencies: [
-                "OutgoingHTTP", "S3Client", "S3Protocol", "SimulatedRuntime", "Simulation", .arguments, .nioCore,
-                .nioPosix, .nioHTTP1,
+                "OutgoingHTTP", "Platform", "S3Client", "S3Protocol", "SimulatedRuntime", "Simulation", .arguments,
+                .nioCore, .nioPosix, .nioHTTP1,
             ],
             path: "Tests/Chaos/triolet-chaos",
             exclude: ["clock", "scenarios"]

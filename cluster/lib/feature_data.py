@@ -38,7 +38,7 @@ FAR_FUTURE = datetime.datetime(2100, 1, 1, tzinfo=datetime.UTC)
 
 
 @contextlib.contextmanager
-def running(directory, program=BINARY, version=None):
+def running(directory, program=BINARY, version=None, recording="features"):
     """Three nodes with two data disks each: empty ones, or those that a release has recorded."""
     write_secrets(directory)
     options = {"base_port": BASE_PORT, "binary": program, "environment": SETTINGS, "keep_data": True}
@@ -49,9 +49,10 @@ def running(directory, program=BINARY, version=None):
             cluster.disks[node] = [directory / f"n{node}/disk{number}" for number in (1, 2)]
             for disk in cluster.disks[node]:
                 disk.mkdir()
-        cluster.node_environment[1] = {"TRIOLET_WEBSITE_LISTEN": f"127.0.0.1:{cluster.website_port(1)}"}
+        if recording == "features":
+            cluster.node_environment[1] = {"TRIOLET_WEBSITE_LISTEN": f"127.0.0.1:{cluster.website_port(1)}"}
         if version:
-            with tarfile.open(RELEASES / f"{version}.features.tar.xz") as archive:
+            with tarfile.open(RELEASES / f"{version}.{recording}.tar.xz") as archive:
                 archive.extractall(directory)
         start_again(cluster, *NODES)
         yield cluster
@@ -170,10 +171,12 @@ def write_pending_work(cluster, s3):
     s3.put_object(Bucket="source", Key="pending", Body=text(4, 20_000))
 
 
-def describe(cluster):
-    """The inventory, and a further line of JSON for each setting and each object of a snapshot."""
-    s3, lines = cluster.s3(1, attempts=4), inventory(cluster)
-    for bucket in [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]]:
+def describe_buckets(cluster, but=()):
+    """The inventory, and a further line of JSON for the settings of each bucket and each object of a snapshot.
+
+    Buckets whose names begin with `but` are left out."""
+    s3, lines = cluster.s3(1, attempts=4), inventory(cluster, but)
+    for bucket in [bucket["Name"] for bucket in s3.list_buckets()["Buckets"] if not bucket["Name"].startswith(but)]:
         calls = [
             "bucket_encryption",
             "object_lock_configuration",
@@ -190,8 +193,17 @@ def describe(cluster):
                 lines.append(
                     line(key=f"{snapshot}/{entry['Key']}", modified=entry["LastModified"], sha256=digest(body))
                 )
+    return lines
+
+
+def exported(cluster):
     cluster.command("settings", "export", str(cluster.directory / "export"))
-    export = json.loads((cluster.directory / "export").read_text())
+    return json.loads((cluster.directory / "export").read_text())
+
+
+def describe(cluster):
+    """What `describe_buckets` finds, and a line for each kind of the cluster's settings."""
+    lines, export = describe_buckets(cluster), exported(cluster)
     for domain in export.get("domains") or []:
         lines.append(line(**domain, page=cluster.visit(domain["domain"]).body.decode()))
     return lines + [line(**{part: export[part]}) for part in ("keys", "identities", "remotes", "webhooks", "quotas")]

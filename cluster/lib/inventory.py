@@ -53,13 +53,17 @@ def line(**entry):
     return json.dumps(entry, default=lambda time: time.isoformat())
 
 
-def inventory(cluster):
-    """One line of JSON for each key of a user, bucket, version, delete marker and open upload."""
+def inventory(cluster, but=()):
+    """One line of JSON for each key of a user, bucket, version, delete marker and open upload.
+
+    Buckets whose names begin with `but` are left out."""
     clients = [cluster.s3(node, attempts=4) for node in range(1, cluster.nodes + 1)]
     s3 = clients[0]
     lines = [line(user_key=key) for key in user_keys(cluster)]
     for number, bucket in enumerate(s3.list_buckets()["Buckets"]):
         name = bucket["Name"]
+        if name.startswith(but):
+            continue
         lines.append(bucket_line(clients[number % len(clients)], name, bucket["CreationDate"]))
         pages = s3.get_paginator("list_object_versions").paginate(Bucket=name, PaginationConfig={"PageSize": 100})
         found = [entry for page in pages for entry in entries(page)]

@@ -1,5 +1,8 @@
 /// The version of the program.
 package enum ProductVersion {
+    /// The header `User-Agent` of requests to S3 stores.
+    package static var userAgent: String { "triolet/\(Self.text)" }
+
     package static let text = "0.4.0"
 
     /// The warning that a debug build prints.

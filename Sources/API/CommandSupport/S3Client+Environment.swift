@@ -1,5 +1,6 @@
 import Foundation
 import OutgoingHTTP
+import Platform
 import S3Client
 import S3Protocol
 
@@ -81,14 +82,15 @@ extension S3Client {
 extension S3Client {
     package init(_ address: SocketName, accessKey: String, secretKey: Secret, token: String? = nil, region: String) {
         self.init(
-            HTTPOrigin(host: address.host, port: address.port),
+            HTTPEndpoint(HTTPOrigin(host: address.host, port: address.port)),
             signer: RequestSigner(
                 accessKey: accessKey,
                 secret: SecretKey(secretKey.text),
                 token: token,
                 region: region
             ),
-            now: { CalendarTime(seconds: Int64(Date().timeIntervalSince1970)) }
+            userAgent: ProductVersion.userAgent,
+            time: SystemTime()
         )
     }
 }

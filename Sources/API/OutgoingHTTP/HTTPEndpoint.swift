@@ -41,6 +41,9 @@ package struct HTTPEndpoint: Sendable {
 
     package init(_ origin: HTTPOrigin) { self.origin = origin }
 
+    /// The header `Host`.
+    package var authority: String { self.origin.authority(isSecure: self.tls != nil) }
+
     /// Selects HTTPS, verified by the CA certificates in a PEM text, or by those of the system.
     ///
     /// - Throws: if the text has no certificate.

@@ -8,10 +8,12 @@ package struct HTTPOrigin: Hashable, Sendable, CustomStringConvertible {
         self.port = port
     }
 
-    /// The value of the `Host` header.
-    package var description: String {
-        self.host.contains(":") ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
-    }
+    package var description: String { "\(self.hostInURL):\(self.port)" }
+
+    private var hostInURL: String { self.host.contains(":") ? "[\(self.host)]" : self.host }
+
+    /// The header `Host`; proxies drop a default port, which would break a signature over it.
+    func authority(isSecure: Bool) -> String { self.port == (isSecure ? 443 : 80) ? self.hostInURL : self.description }
 }
 
 /// A request without a usable response.

@@ -31,11 +31,8 @@ package struct ServerURL: Hashable, Sendable {
         else { return nil }
     }
 
-    /// The header `Host`; proxies drop a default port, which would break a signature over it.
-    package var authority: String {
-        (self.host.contains(":") ? "[\(self.host)]" : self.host)
-            + (self.port == (self.isSecure ? 443 : 80) ? "" : ":\(self.port)")
-    }
+    /// Host and port, without a default port.
+    package var authority: String { HTTPOrigin(host: self.host, port: self.port).authority(isSecure: self.isSecure) }
 
     package var isLoopback: Bool {
         ["localhost", "::1"].contains(self.host) || self.host.hasPrefix("127.") && AddressRange(self.host) != nil

@@ -1,5 +1,3 @@
-import Cryptography
-import NIOCore
 package import S3Protocol
 package import StoreModel
 
@@ -46,7 +44,7 @@ package struct MultipartUpload: Sendable {
         abort: @escaping @Sendable (MultipartUpload) async -> Void,
         body: (MultipartUpload) async throws -> Value
     ) async throws -> Value {
-        var request = S3Request("POST", bucket, key)
+        var request = S3Request(.post, bucket, key)
         request.query = [("uploads", "")]
         request.headers = headers
         // A response without an upload id is an error. If the parts were sent with an empty id, a server could treat
@@ -62,7 +60,7 @@ package struct MultipartUpload: Sendable {
     /// The PUT that stores a part, without its body; numbers start at 1.
     package func request(ofPart number: Int) -> S3Request {
         assert((1...Limit.parts).contains(number), "An upload has at most 10,000 parts.")
-        var request = self.request("PUT")
+        var request = self.request(.put)
         request.query.insert(("partNumber", "\(number)"), at: 0)
         return request
     }
@@ -83,16 +81,15 @@ package struct MultipartUpload: Sendable {
                 }
             }
         }
-        var request = self.request("POST")
-        request.body = ByteBuffer(bytes: body)
-        request.bodyHash = Digest.sha256(of: body)
+        var request = self.request(.post)
+        request.body = .document(body)
         return request
     }
 
     /// The request that deletes the upload and its parts.
-    package var abortRequest: S3Request { self.request("DELETE") }
+    package var abortRequest: S3Request { self.request(.delete) }
 
-    private func request(_ method: String) -> S3Request {
+    private func request(_ method: S3Request.Method) -> S3Request {
         var request = S3Request(method, self.bucket, self.key)
         request.query = [("uploadId", self.id)]
         return request

@@ -25,7 +25,7 @@ package struct ObjectPage {
 
     /// The request for the first page, or for the page that follows a continuation token.
     package static func request(in bucket: String, query: [(String, String)], after token: String? = nil) -> S3Request {
-        var request = S3Request("GET", bucket)
+        var request = S3Request(.get, bucket)
         request.query = [("list-type", "2"), ("encoding-type", "url")] + query
         if let token { request.query.append(("continuation-token", token)) }
         return request

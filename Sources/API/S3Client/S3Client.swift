@@ -1,189 +1,87 @@
-package import NIOCore
-import NIOHTTP1
+import Cryptography
+import NIOCore
 package import OutgoingHTTP
+package import Runtime
 package import S3Protocol
 
-/// S3 client for one endpoint: path-style requests, one connection each.
+/// The client of one S3 endpoint, for commands and for nodes.
 ///
-/// For the command line and for tests: it does not retry, and throws the server's errors unchanged.
+/// It signs path-style requests, has the rules that real stores need, and bounds their answers. It does not retry.
+/// Those rules: docs/reference/import.md, "Sources".
 package struct S3Client: Sendable {
-    package let origin: HTTPOrigin
+    /// The longest XML document that is accepted, in bytes.
+    ///
+    /// A list of 1,000 keys in which every byte is escaped takes half as much.
+    package static let documentBytesMax = 8 << 20
+
     package var http: HTTPEndpoint
+    /// Headers that are added to every request.
+    package var headers: [HeaderField] = []
+    /// Whether a request fails if its bytes only trickle; a node has no user who could interrupt it.
+    package var demandsProgress = false
+    package let time: any TimeSource
+    /// Takes the place of ``http`` in tests.
+    var transport: (any S3Transport)?
     private let signer: RequestSigner
-    private let now: @Sendable () -> CalendarTime
+    private let userAgent: String
 
-    /// Creates a client.
-    ///
-    /// `now` returns the time for signatures; servers reject a time that is off by 15 minutes.
-    package init(_ origin: HTTPOrigin, signer: RequestSigner, now: @escaping @Sendable () -> CalendarTime) {
-        self.origin = origin
-        self.http = HTTPEndpoint(origin)
+    /// Creates a client; servers reject a `time` that is off by 15 minutes.
+    package init(_ http: HTTPEndpoint, signer: RequestSigner, userAgent: String, time: any TimeSource) {
+        self.http = http
         self.signer = signer
-        self.now = now
+        self.userAgent = userAgent
+        self.time = time
     }
 
-    /// Sends any request whose body and response fit into memory.
+    package var origin: HTTPOrigin { self.http.origin }
+
+    /// Sends a request whose response fits into memory.
     ///
-    /// The function also throws if a response has the status 200 but an error in its body.
+    /// - Throws: ``S3Failure`` for an error of the store, also in a response with the status 200; `HTTPFailure`.
+    @discardableResult
     package func send(_ request: S3Request) async throws -> S3Response {
-        let answer = try await self.send(
-            request.method,
-            RequestTarget(
-                path: self.target(request.bucket, request.key).path,
-                query: request.query.map { .init(name: $0.0, value: $0.1) }
-            ),
-            request.headers,
-            payload: request.body == nil ? .empty : request.bodyHash.map { .sha256($0) } ?? .unsigned,
-            body: request.body.map { .whole($0) }
-        ) { head, body in S3Response(head, text: try await body.text()) }
-        if let failure = S3Failure(status: answer.status, text: answer.text) { throw failure }
-        return answer
+        let stream = try await self.open(request)
+        guard stream.isSuccess else { throw await stream.failure() }
+        var body = try await stream.bytes(upTo: Self.documentBytesMax, awaitingResult: request.hasLateResult)
+        if request.hasLateResult { body.trimPrefix { $0 <= UInt8(ascii: " ") } }
+        if let failure = S3Failure(status: stream.status, body: body) { throw failure }
+        return S3Response(status: stream.status, fields: stream.headers, body: body)
     }
 
-    // MARK: Buckets
-
-    /// Creates a bucket.
+    /// Sends a request, and returns when the head of its response has arrived, whatever its status.
     ///
-    /// Succeeds if the user owns the bucket already.
-    package func createBucket(_ bucket: String) async throws {
-        do {
-            try await self.simple("PUT", self.target(bucket))
-        } catch let failure as S3Failure where failure.code == "BucketAlreadyOwnedByYou" {}
+    /// - Throws: `HTTPFailure`, or the error of the request's body.
+    package func open(_ request: S3Request) async throws -> S3Stream {
+        let first = try await self.exchange(request)
+        guard request.readsObject, first.isSuccess, !first.hasStoredBytes else { return first }
+        // Google and R2 unpack an object with `Content-Encoding: gzip` unless this header is sent. It is not sent at
+        // once, since R2 then compresses other objects.
+        let second = try await self.exchange(request, unsigned: [HeaderField("accept-encoding", "gzip")])
+        return second.hasStoredBytes ? second : first
     }
 
-    package func deleteBucket(_ bucket: String) async throws {
-        try await self.simple("DELETE", self.target(bucket))
-    }
-
-    /// Names of all buckets, sorted.
-    package func buckets() async throws -> [String] {
-        let answer = try await self.simple("GET", RequestTarget(path: [0x2F]))
-        return try answer.document().all("Buckets").flatMap(\.children).compactMap { $0["Name"] }
-    }
-
-    // MARK: Objects
-
-    /// Stores an object of `count` bytes, which `body` returns piece by piece.
-    ///
-    /// If the caller passes the body's SHA-256, the server verifies the bytes that it receives.
-    @discardableResult
-    package func put(
-        _ key: String,
-        in bucket: String,
-        query: [(String, String)] = [],
-        count: UInt64,
-        hash: [UInt8]? = nil,
-        headers: [HeaderField] = [],
-        body: @escaping @Sendable () async throws -> ByteBuffer?
-    ) async throws -> S3Response {
-        try await self.send(
-            "PUT",
-            RequestTarget(path: self.target(bucket, key).path, query: query.map { .init(name: $0.0, value: $0.1) }),
-            headers,
-            payload: hash.map { .sha256($0) } ?? .unsigned,
-            body: .stream(bytes: count, next: body)
-        ) { head, body in S3Response(head, text: try await body.text()) }
-    }
-
-    /// Reads an object, or the range in a `range` header.
-    package func get<Result: Sendable>(
-        _ key: String,
-        in bucket: String,
-        headers: [HeaderField] = [],
-        receive: (S3Response, inout HTTPResponseBody) async throws -> Result
-    ) async throws -> Result {
-        try await self.send("GET", self.target(bucket, key), headers) { head, body in
-            try await receive(S3Response(head, text: ""), &body)
+    /// `unsigned` are headers that proxies rewrite.
+    private func exchange(_ request: S3Request, unsigned: [HeaderField] = []) async throws -> S3Stream {
+        var headers = request.headers + self.headers + [HeaderField("host", self.http.authority)]
+        let payload: PayloadHash
+        switch request.body {
+        case nil: payload = .empty
+        case .content(_, let sha256, _): payload = sha256.map { .sha256($0) } ?? .unsigned
+        case .document(let bytes):
+            payload = .sha256(Digest.sha256(of: bytes))
+            headers.append(HeaderField("content-md5", Base64.text(Digest.md5(of: bytes))))
         }
-    }
-
-    package func head(_ key: String, in bucket: String) async throws -> S3Response {
-        try await self.simple("HEAD", self.target(bucket, key))
-    }
-
-    package func delete(_ key: String, in bucket: String) async throws {
-        try await self.simple("DELETE", self.target(bucket, key))
-    }
-
-    /// Copies an object on the server.
-    ///
-    /// The function also throws if the response has the status 200 but an error in its body.
-    @discardableResult
-    package func copy(
-        _ source: String,
-        in sourceBucket: String,
-        to target: String,
-        in bucket: String,
-        headers: [HeaderField] = []
-    ) async throws -> S3Response {
-        let path = PercentEncoding.encode("/\(sourceBucket)/\(source)".utf8, escapingSlash: false)
-        let answer = try await self.simple(
-            "PUT",
-            self.target(bucket, target),
-            headers + [HeaderField("x-amz-copy-source", path)]
-        )
-        if let failure = S3Failure(status: answer.status, text: answer.text) { throw failure }
-        return answer
-    }
-
-    /// Lists one page of a bucket's keys.
-    package func list(
-        _ bucket: String,
-        prefix: String = "",
-        after token: String? = nil
-    ) async throws -> (keys: [String], next: String?) {
-        let request = ObjectPage.request(in: bucket, query: [("prefix", prefix)], after: token)
-        let page = try ObjectPage(try await self.send(request).document())
-        return (keys: page.entries.map(\.name), next: page.next)
-    }
-
-    // MARK: Requests
-
-    private func target(_ bucket: String, _ key: String? = nil) -> RequestTarget {
-        RequestTarget(path: Array((key.map { "/\(bucket)/\($0)" } ?? "/\(bucket)").utf8))
-    }
-
-    /// Sends a request without a body, whose response fits into memory.
-    @discardableResult
-    private func simple(
-        _ method: String,
-        _ target: RequestTarget,
-        _ headers: [HeaderField] = []
-    ) async throws -> S3Response {
-        try await self.send(method, target, headers) { head, body in
-            S3Response(head, text: try await body.text())
-        }
-    }
-
-    private func send<Result: Sendable>(
-        _ method: String,
-        _ target: RequestTarget,
-        _ headers: [HeaderField],
-        payload: PayloadHash = .empty,
-        body: HTTPEndpoint.Body? = nil,
-        receive: (HTTPResponseHead, inout HTTPResponseBody) async throws -> Result
-    ) async throws -> Result {
-        let signed = self.signer.signed(
-            method: method,
-            target: target,
-            headers: headers + [HeaderField("host", self.origin.description)],
-            payload: payload,
-            at: self.now()
-        )
-        return try await self.http.send(
-            HTTPMethod(rawValue: method),
-            target.text,
-            headers: HTTPHeaders(signed.map { ($0.name, $0.value) }),
-            body: body
-        ) { head, body in
-            guard (200..<300).contains(head.status.code) else {
-                let text = try await body.text(limit: 64 << 10)
-                let status = Int(head.status.code)
-                var failure = S3Failure(status: status, text: text) ?? S3Failure(status: status)
-                failure.retryAfter = head.headers.first(name: "retry-after").flatMap { Int($0) }
-                throw failure
-            }
-            return try await receive(head, &body)
-        }
+        var signed = request
+        signed.headers =
+            self.signer.signed(
+                method: request.method.rawValue,
+                target: request.target,
+                headers: headers,
+                payload: payload,
+                at: CalendarTime(seconds: Int64(self.time.wallMicroseconds / 1_000_000))
+            ) + unsigned + [HeaderField("user-agent", self.userAgent)]
+        var stream = try await (self.transport ?? self.http).exchange(signed, demandingProgress: self.demandsProgress)
+        if self.demandsProgress { stream.demandProgress(by: self.time) }
+        return stream
     }
 }

@@ -66,7 +66,7 @@ extension Membership {
         let read = replies.map { $0.reply?.newest ?? .first }.min() ?? .first
         let known = replies.compactMap { $0.reply?.cluster }.max() ?? .first
         let format = min(max(read, known), self.settings.newestFormat)
-        guard format > self.local.clusterFormat, format != .unreleased, self.metadata.layouts.epoch == layout.epoch
+        guard format > self.local.clusterFormat, format != .interim, self.metadata.layouts.epoch == layout.epoch
         else { return }
         _ = await self.logger.attempt("raise the cluster format") {
             try await self.local.raiseClusterFormat(to: format)

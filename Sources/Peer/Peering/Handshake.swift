@@ -149,7 +149,7 @@ struct Handshake {
             let hello = try HandshakeHello(from: &message)
             guard hello.role == otherRole else { throw .badRole(hello.role.rawValue) }
             guard let version = self.ownHello.versions.common(with: hello.versions) else {
-                throw .noCommonVersion(hello.versions)
+                throw .noCommonVersion(peer: hello.versions, own: self.ownHello.versions)
             }
             // A resumed TLS session shows no certificate.
             guard !self.binding.isEncrypted || !self.binding.hashes.isEmpty else { throw .tlsRefused }

@@ -6,7 +6,7 @@ enum HandshakeError: Error, Hashable, Sendable {
     /// The hello has another version of the handshake itself.
     case unsupportedVersion(UInt8)
     /// The other end supports none of our versions of the protocol.
-    case noCommonVersion(ProtocolVersions)
+    case noCommonVersion(peer: ProtocolVersions, own: ProtocolVersions)
     case badRole(UInt8)
     /// The lowest protocol version in the hello is above the highest.
     case badVersions
@@ -42,11 +42,8 @@ extension HandshakeError: CustomStringConvertible {
         case .unsupportedVersion(let version):
             "unknown handshake version \(version) (supported: \(HandshakeHello.version)):"
                 + " upgrade the node with the older release"
-        case .noCommonVersion(let versions):
-            """
-            no common protocol version: the peer supports \(versions), this node \
-            \(ProtocolVersions.supported): upgrade one release at a time
-            """
+        case .noCommonVersion(let peer, let own):
+            "no common protocol version: the peer supports \(peer), this node \(own): upgrade the older node"
         case .badRole(let role): "invalid role \(role) in the hello"
         case .badVersions: "invalid range of protocol versions in the hello"
         case .wrongProof: "wrong cluster secret: set the same peer.secret on all nodes"

@@ -16,7 +16,7 @@ package struct PeeringSettings: Sendable {
     ///
     /// Nodes with another name are refused.
     package var cluster = ""
-    /// What the node announces in handshakes; other values are for tests.
+    /// What the node announces in handshakes.
     var versions = ProtocolVersions.supported
     /// Checks each new connection; without one a rolled-back directory goes undetected.
     package var detector: (any RollbackDetector)?
@@ -87,5 +87,12 @@ extension PeeringSettings {
         precondition(self.streamsPerConnection > 0 && self.requestsPerConnection > 0)
         precondition(self.callsPerPeer >= self.streamsPerConnection)
         precondition(self.deadAfter > self.pingInterval && self.idleTimeout > self.deadAfter)
+    }
+}
+
+extension PeeringSettings {
+    /// Refuses nodes from before release 0.4.0.
+    package mutating func refuseOlderReleases() {
+        self.versions = ProtocolVersions(6...ProtocolVersions.supported.range.upperBound)
     }
 }

@@ -8,7 +8,7 @@ import StoreModel
 /// docs/protocol/frames.md, "Versions".
 struct ProtocolVersions: Hashable, Sendable, CustomStringConvertible {
     /// What this release supports; versions below 4 were those of development builds.
-    static let supported = ProtocolVersions(4...5)
+    static let supported = ProtocolVersions(4...6)
 
     let range: ClosedRange<UInt8>
 

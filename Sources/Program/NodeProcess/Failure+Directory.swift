@@ -19,11 +19,6 @@ extension Failure {
         case .rows(.full), .chunks(.full): self = .noRoom(path)
         case .rows(.damaged(let text)) where text == MetadataStore.retiredText:
             self.init(retired: path)
-        case .rows(.damaged(let text)) where text == MetadataStore.unreleasedText:
-            self.init(
-                "cannot serve from \(path): \(DirectoryFormat.unreleasedReason). No record was changed.",
-                .unusable
-            )
         case .rows(.failed(let text)), .rows(.damaged(let text)):
             self = .unusable(path, "rows: \(text)")
         case .chunks(.failed(let text)): self = .unusable(path, "chunks: \(text)")

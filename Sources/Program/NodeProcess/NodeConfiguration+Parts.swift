@@ -46,7 +46,7 @@ extension NodeConfiguration {
         return settings
     }
 
-    func peering(of node: StorageNode) throws -> PeeringSettings {
+    func peering(of node: StorageNode, isMigrated: Bool) throws -> PeeringSettings {
         // Without a cluster secret no peer can authenticate.
         let secret = self.peer.secret ?? SecretFile.random(43)
         guard let secret = ClusterSecret(secret.text) else {
@@ -55,6 +55,7 @@ extension NodeConfiguration {
         let listen = PeerAddress(host: self.peer.listen.host, port: self.peer.listen.port)
         var settings = PeeringSettings(secret: secret, own: node.id, listen: listen)
         settings.detector = node
+        if isMigrated { settings.refuseOlderReleases() }
         let encryption = self.peerEncryption(under: node.clusterFormat)
         let final = self.peerEncryption(under: .second)
         if encryption != .off {

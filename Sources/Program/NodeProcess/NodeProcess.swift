@@ -101,6 +101,8 @@ package enum NodeProcess {
         let engine: RocksEngine
         let node: StorageNode
         let addresses: AddressFile
+        /// Whether the directory had cluster format 7.
+        let isMigrated: Bool
     }
 
     private static func openStorage(_ configuration: NodeConfiguration) async throws -> Storage {
@@ -111,6 +113,7 @@ package enum NodeProcess {
         let background = TaskBackground()
         let environment = Environment.system(background: background)
         let engine = try await self.openEngine(directory, configuration: configuration)
+        let isMigrated = try await self.migrate(directory, engine, configuration: configuration, environment)
         let node = try await self.openNode(
             directory,
             engine: engine,
@@ -125,8 +128,35 @@ package enum NodeProcess {
             environment: environment,
             engine: engine,
             node: node,
-            addresses: AddressFile(in: directory)
+            addresses: AddressFile(in: directory),
+            isMigrated: isMigrated
         )
+    }
+
+    /// Migrates a directory of cluster format 7; returns false if it never had that format.
+    private static func migrate(
+        _ directory: DataDirectory,
+        _ engine: RocksEngine,
+        configuration: NodeConfiguration,
+        _ environment: Environment
+    ) async throws -> Bool {
+        let created = DirectoryFormat.ofCreation(directory.path)
+        let keys = configuration.coordinator.metadata.clusterKeys
+        do {
+            guard let migration = try await Format7Migration(of: engine, created: created, keys: keys) else {
+                return false
+            }
+            if !migration.isDone { Logger(label: "triolet.storage").info("migrating the rows from format 7") }
+            try await migration.run(on: engine, random: environment.random)
+            return true
+        } catch let error as EngineError {
+            throw Failure(unusable: directory.rows, error)
+        } catch let error as Format7Migration.MissingKey {
+            throw Failure(
+                "cannot migrate \(directory.path): encryption.key_file lacks the key of the webhook \(error.webhook)",
+                .unusable
+            )
+        }
     }
 
     /// The node as a member of its cluster, with its connections to the other nodes and to other stores.
@@ -146,12 +176,12 @@ package enum NodeProcess {
     ) async throws -> Cluster {
         let node = storage.node
         let environment = storage.environment
-        let peering = try configuration.peering(of: node)
+        let peering = try configuration.peering(of: node, isMigrated: storage.isMigrated)
         let layouts = node.layouts
         let remote = PeerNetwork(peering, group: group, logger: Logger(label: "triolet.peering")) {
             layouts.layout?.address(of: $0)
         }
-        let otherStores = S3Connector(time: environment.time, dial: RemoteConnection.init)
+        let otherStores = S3Connector(time: environment.time, userAgent: ProductVersion.userAgent)
         let clusterNode = ClusterNode(
             storage: node,
             remote: remote,

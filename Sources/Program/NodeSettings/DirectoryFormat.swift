@@ -2,7 +2,7 @@ package import CommandSupport
 import FoundationEssentials
 import Glibc
 package import Platform
-import StoreModel
+package import StoreModel
 
 /// The file `format` of a data directory: the cluster format with which the directory was created.
 ///
@@ -23,7 +23,6 @@ package enum DirectoryFormat {
         let newest = ClusterFormat.newest.number
         let reason: String
         switch UInt8(text.trimmed()) {
-        case ClusterFormat.unreleased.number: throw self.refusal(of: directory, because: self.unreleasedReason)
         case (first...newest)?: return
         case (..<first)?:
             reason =
@@ -35,21 +34,11 @@ package enum DirectoryFormat {
         case nil:
             reason = "its file format is damaged\nCopy that file from another node of the cluster"
         }
-        throw self.refusal(of: directory, because: reason)
-    }
-
-    /// Why a directory in ``ClusterFormat/unreleased`` is refused, and what to do.
-    package static let unreleasedReason =
-        "a development build between 0.2.0 and 0.3.0 wrote it, and only that build reads it\n"
-        + "Start that build again, and move to a new cluster with triolet import and triolet settings export"
-
-    /// The error for a directory that this release cannot read, and has not changed.
-    package static func refusal(of directory: String, because reason: String) -> Failure {
-        Failure("cannot use \(directory): \(reason). Nothing in the directory was changed.", .unusable)
+        throw Failure("cannot use \(directory): \(reason). Nothing in the directory was changed.", .unusable)
     }
 
     /// The format in the file; nil if there is none.
-    static func ofCreation(_ directory: String) -> ClusterFormat? {
+    package static func ofCreation(_ directory: String) -> ClusterFormat? {
         let text = try? TextFile.read(directory + "/format")
         return text.flatMap { UInt8($0.trimmed()) }.map { ClusterFormat($0) }
     }

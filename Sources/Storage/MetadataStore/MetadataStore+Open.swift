@@ -5,8 +5,6 @@ import StoreModel
 import Wire
 
 extension MetadataStore {
-    /// The text of the error for rows in ``ClusterFormat/unreleased``.
-    package static let unreleasedText = "a development build has written these rows"
     /// The damage of a directory that was marked by ``retire()``.
     package static let retiredText = "restored to an earlier state: start with an empty directory"
 
@@ -169,7 +167,7 @@ extension ClusterFormat {
         let value = try await engine.nodeRow(key)
         // After damage the members are requested again.
         self = value.flatMap { try? ClusterFormat(sealed: $0, under: key) } ?? .first
-        guard self != .unreleased else { throw .damaged(MetadataStore.unreleasedText) }
+        assert(self != .interim, "Format7Migration runs first.")
         guard self <= newest else {
             throw .damaged(
                 "the cluster has format \(self.number), and this release reads up to "

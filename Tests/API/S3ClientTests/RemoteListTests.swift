@@ -11,10 +11,10 @@ import Testing
 /// A run gets all keys of a store whose lists have the fault of findings/minio-start-after.sh.
 struct RemoteListTests {
     /// Has the tokens of MinIO, and returns nothing for a marker inside a folder below the prefix.
-    private struct FaultyStore: RemoteTransport {
+    private struct FaultyStore: S3Transport {
         static let keys = ["a-b/1", "a/", "a/1", "a/2", "a/3", "a/b/1", "a/b/2", "a/b0", "a/c", "a0", "a00", "z/1"]
 
-        func send(_ request: RemoteRequest) -> RemoteResponse {
+        func exchange(_ request: S3Request, demandingProgress: Bool) -> S3Stream {
             let query = request.target
             let token = query["continuation-token"].flatMap { Base64.bytes($0) }.map {
                 String(decoding: $0, as: UTF8.self)
@@ -43,18 +43,16 @@ struct RemoteListTests {
                 }
             }
             let body = Mutex<ByteBuffer?>(ByteBuffer(bytes: document))
-            return RemoteResponse(status: 200, headers: []) { body.withLock { $0.take() } }
+            return S3Stream(status: 200, headers: []) { body.withLock { $0.take() } }
         }
     }
 
     @Test("Each key comes once, wherever the pages end", arguments: 1...7, [false, true])
     func pages(limit: Int, includesVersions: Bool) async throws {
         let remote = RemoteRecord(url: "http://old", region: "r", accessKey: "a", secret: SecretText("password"))
-        let store = try S3Connector(time: TestTime(seconds: 0)) { _, _ in FaultyStore() }.store(
-            "b",
-            at: remote,
-            for: ImportTarget(try #require(BucketName("target")), id: .unstored)
-        )
+        var client = try S3Connector(time: TestTime(seconds: 0), userAgent: "test").client(of: remote)
+        client.transport = FaultyStore()
+        let store = RemoteBucket("b", client: client)
         var query = RemoteQuery(includesVersions: includesVersions)
         query.limit = limit
         var page = try await store.list(query, from: nil)

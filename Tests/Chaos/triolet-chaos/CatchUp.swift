@@ -159,8 +159,8 @@ struct CatchUp: Sendable {
     }
 
     private func write(_ number: Int, through nodes: [Int]) async throws {
-        var request = S3Request("PUT", Self.bucket, Self.name(number))
-        request.body = Self.body(number)
+        var request = S3Request(.put, Self.bucket, Self.name(number))
+        request.body = S3Request.Body(Self.body(number))
         var node = nodes[number % nodes.count]
         for attempt in 0... {
             do {

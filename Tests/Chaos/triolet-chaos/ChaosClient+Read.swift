@@ -83,7 +83,7 @@ extension ChaosClient {
 
     mutating func head(_ key: Int, at node: Int) async -> Outcome {
         let call = self.begin("head k\(key)", at: node)
-        switch await self.ask(S3Request("HEAD", Self.bucket, self.recorder.name(key)), at: node) {
+        switch await self.ask(S3Request(.head, Self.bucket, self.recorder.name(key)), at: node) {
         case .done(let answer):
             let responded = self.recorder.now
             guard let body = self.body(answer, call, key) else { return self.end(call, \.failed) }
@@ -103,7 +103,7 @@ extension ChaosClient {
     /// Lists a generation and records each of its keys as read: with its body, or missing.
     mutating func list(_ generation: Int, at node: Int) async -> Outcome {
         let call = self.begin("list g\(generation)", at: node)
-        var request = S3Request("GET", Self.bucket)
+        var request = S3Request(.get, Self.bucket)
         request.query = [("list-type", "2"), ("prefix", "g\(generation)/")]
         guard case .done(let answer) = await self.ask(request, at: node) else {
             return self.end(call, \.failed)

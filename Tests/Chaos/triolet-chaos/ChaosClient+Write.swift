@@ -38,9 +38,9 @@ extension ChaosClient {
         let bytes = self.recorder.oracle.body(of: call.number, bytes: size)
         let body = History.Body(put: call.number, bytes: size, etag: BodyOracle.etag(of: bytes))
         self.recorder.register(body)
-        var request = S3Request("PUT", Self.bucket, self.recorder.name(key))
+        var request = S3Request(.put, Self.bucket, self.recorder.name(key))
         request.headers = self.headers(tag: call.number) + header + storageClass
-        request.body = bytes
+        request.body = S3Request.Body(bytes)
         let answer = await self.ask(request, at: node)
         if case .done(let answer) = answer, answer.etag != body.etag {
             self.report(.wrongBytes, call, "put gave the ETag \(answer.etag ?? "none")")
@@ -88,7 +88,7 @@ extension ChaosClient {
         // S3 has no condition "delete if absent".
         if condition == .absent { (condition, header) = (.none, []) }
         let call = self.begin("delete k\(key) (\(condition))", at: node)
-        var request = S3Request("DELETE", Self.bucket, self.recorder.name(key))
+        var request = S3Request(.delete, Self.bucket, self.recorder.name(key))
         request.headers = header
         let action = condition == .none ? KeyOperation.Action.delete : .deleteIf(condition)
         let answer = await self.ask(request, at: node)
@@ -122,7 +122,7 @@ extension ChaosClient {
         } else {
             self.recorder.expectCopy(call.number, of: source, to: target, from: call.start)
         }
-        var request = S3Request("PUT", Self.bucket, self.recorder.name(target))
+        var request = S3Request(.put, Self.bucket, self.recorder.name(target))
         request.headers =
             self.headers(tag: call.number) + [self.path(source), HeaderField("x-amz-metadata-directive", "REPLACE")]
         if let wanted {
@@ -171,7 +171,7 @@ extension ChaosClient {
     /// Uploads an object of two parts: the first one put or copied, the second one copied.
     mutating func upload(_ key: Int, at node: Int) async -> Outcome {
         let call = self.begin("upload k\(key)", at: node)
-        var request = S3Request("POST", Self.bucket, self.recorder.name(key))
+        var request = S3Request(.post, Self.bucket, self.recorder.name(key))
         request.query = [("uploads", "")]
         request.headers = self.headers(tag: call.number)
         guard case .done(let created) = await self.ask(request, at: node), let id = try? created.document()["UploadId"]
@@ -180,7 +180,7 @@ extension ChaosClient {
         for number in 1...2 {
             let part = await self.part(number, of: id, call, key)
             guard case .stored(let stored) = part else {
-                request = S3Request("DELETE", Self.bucket, self.recorder.name(key))
+                request = S3Request(.delete, Self.bucket, self.recorder.name(key))
                 request.query = [("uploadId", id)]
                 _ = await self.ask(request, at: node)
                 return self.end(call, part == .gone ? \.refused : \.failed)
@@ -203,7 +203,7 @@ extension ChaosClient {
     }
 
     private mutating func part(_ number: Int, of id: String, _ call: Call, _ key: Int) async -> PartResult {
-        var request = S3Request("PUT", Self.bucket, self.recorder.name(key))
+        var request = S3Request(.put, Self.bucket, self.recorder.name(key))
         request.query = [("partNumber", "\(number)"), ("uploadId", id)]
         let source = self.source(for: key)
         let known = self.recorder.known(source)
@@ -212,7 +212,7 @@ extension ChaosClient {
             // Each part is a separate put.
             let put = self.begin("part \(number) of #\(call.number)", at: call.node)
             let body = History.Body(put: put.number, bytes: size, etag: "")
-            request.body = self.recorder.oracle.body(of: put.number, bytes: size)
+            request.body = S3Request.Body(self.recorder.oracle.body(of: put.number, bytes: size))
             let answer = await self.ask(request, at: call.node)
             guard case .done(let stored) = answer, let etag = stored.etag else {
                 _ = self.end(put, \.failed)
@@ -252,9 +252,9 @@ extension ChaosClient {
         let list = parts.enumerated().map { index, part in
             "<Part><PartNumber>\(index + 1)</PartNumber><ETag>\"\(part.etag)\"</ETag></Part>"
         }
-        var request = S3Request("POST", Self.bucket, self.recorder.name(key))
+        var request = S3Request(.post, Self.bucket, self.recorder.name(key))
         request.query = [("uploadId", id)]
-        request.body = ByteBuffer(string: "<CompleteMultipartUpload>\(list.joined())</CompleteMultipartUpload>")
+        request.body = .document(Array("<CompleteMultipartUpload>\(list.joined())</CompleteMultipartUpload>".utf8))
         let answer = await self.ask(request, at: call.node)
         if case .notFound = answer {
             return self.endUnknown(call, key, .write(call.number, if: .none))

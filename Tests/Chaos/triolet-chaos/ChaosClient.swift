@@ -4,6 +4,7 @@ import S3Client
 import S3Protocol
 import SimulatedRuntime
 import Simulation
+import Synchronization
 
 /// A client: runs one operation after another through any node and records what it observes.
 ///
@@ -129,7 +130,7 @@ struct ChaosClient {
     func ask(_ request: S3Request, at node: Int) async -> Answer {
         do {
             return .done(try await self.nodes[node - 1].send(request))
-        } catch { return self.answer(for: error, request.method) }
+        } catch { return self.answer(for: error, request.method.rawValue) }
     }
 
     func answer(for error: any Error, _ what: String) -> Answer {
@@ -192,6 +193,16 @@ struct ChaosClient {
 
     func report(_ kind: Violation.Kind, _ call: Call, _ details: String) {
         self.history.report(Violation(kind, "#\(call.number) at n\(call.node) \(details)"))
+    }
+}
+
+extension S3Request.Body {
+    /// A body for one request, without digests.
+    init(_ buffer: ByteBuffer) {
+        let isSent = Atomic(false)
+        self = .content(bytes: UInt64(buffer.readableBytes)) {
+            isSent.exchange(true, ordering: .relaxed) ? nil : buffer
+        }
     }
 }
 

@@ -3,6 +3,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import OutgoingHTTP
+import Platform
 import S3Client
 import S3Protocol
 import Synchronization
@@ -271,9 +272,10 @@ final class ChaosCluster: Sendable {
 
     func client(_ number: Int, timeout: TimeAmount) -> S3Client {
         var client = S3Client(
-            HTTPOrigin(host: self.networks.host(number), port: self.ports[number - 1].s3),
+            HTTPEndpoint(HTTPOrigin(host: self.networks.host(number), port: self.ports[number - 1].s3)),
             signer: RequestSigner(accessKey: Self.accessKey, secret: SecretKey(Self.secretKey), region: "local"),
-            now: { CalendarTime(seconds: Int64(Date().timeIntervalSince1970)) }
+            userAgent: "triolet-chaos",
+            time: SystemTime()
         )
         client.http.idleTimeout = timeout
         return client

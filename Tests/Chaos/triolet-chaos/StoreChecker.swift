@@ -183,10 +183,10 @@ struct StoreChecker: Sendable {
             for key in page.keys { try await client.delete(key, in: ChaosClient.bucket) }
             if page.keys.isEmpty { break }
         }
-        var uploads = S3Request("GET", ChaosClient.bucket)
+        var uploads = S3Request(.get, ChaosClient.bucket)
         uploads.query = [("uploads", "")]
         for upload in try await client.send(uploads).document().all("Upload") {
-            var abort = S3Request("DELETE", ChaosClient.bucket, upload["Key"])
+            var abort = S3Request(.delete, ChaosClient.bucket, upload["Key"])
             abort.query = [("uploadId", upload["UploadId"] ?? "")]
             _ = try await client.send(abort)
         }

@@ -42,7 +42,7 @@ struct ProtocolVersionsTests {
         let pair = try await PeerPair(self.handler, client: { $0.versions = ProtocolVersions(7...9) })
         await #expect(throws: NetworkError.unreachable) { try await pair.call(message("x")) }
         let isLogged = try await eventually {
-            pair.log.lines.contains { $0.contains("the peer supports 7 to 9, this node 4 to 5") }
+            pair.log.lines.contains { $0.contains("the peer supports 7 to 9, this node 4 to 6") }
         }
         #expect(isLogged)
         await pair.shutdown()

@@ -91,6 +91,20 @@ def test_it_reveals_and_takes_over_no_existing_key(cluster, root, bucket):
         admin_of(root).get_data_usage_info()
 
 
+def test_the_paths_of_madmin_4_work_and_have_the_errors_that_terraform_expects(cluster, root):
+    def get(command):
+        request = AWSRequest("GET", f"{cluster.endpoint(1)}/minio/admin/v4/{command}")
+        S3SigV4Auth(Credentials(root.access_key, root.secret_key), "s3", "").add_auth(request)
+        return urllib3.request("GET", request.url, headers=dict(request.headers)).json()
+
+    assert get(f"user-info?accessKey={Key.create(cluster).name}")["status"] == "enabled"
+    assert get("user-info?accessKey=absent")["Code"] == "XMinioAdminNoSuchUser"
+    assert "group does not exist" in get("group?group=absent")["Message"]
+    assert get("info-service-account?accessKey=absent")["Message"] == (
+        "The specified service account is not found (Specified service account does not exist)"
+    )
+
+
 def test_an_empty_body_may_come_in_chunks_as_from_mc(cluster, root):
     user = Key.create(cluster)
     request = AWSRequest(

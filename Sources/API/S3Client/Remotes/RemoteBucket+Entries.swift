@@ -112,7 +112,7 @@ extension RemoteBucket {
     ///
     /// The answer rests on the server's name and on its first page.
     package func listsInOrder() async throws(RemoteError) -> Bool {
-        let response = try await self.client.send(.head, "/\(self.name)")
+        let response = try await self.client.request(.head, self.name)
         // SeaweedFS lists `a/` before `a.txt`. It is recognized by name, because the first page of most buckets would
         // not reveal that order.
         if response.headers.first("server")?.hasPrefix("SeaweedFS") == true { return false }

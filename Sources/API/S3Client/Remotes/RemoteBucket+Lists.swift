@@ -169,8 +169,8 @@ extension RemoteBucket {
             ("encoding-type", "url"), ("max-keys", "\(query.limit)"), ("prefix", query.prefix?.description),
             ("delimiter", hasFolders ? "/" : nil),
         ]
-        let response = try await self.client.send(.get, "/\(self.name)", query: parameters + common)
-        let page = try ListDocument(try await self.client.document(named: root, in: response))
+        let response = try await self.client.request(.get, self.name, query: parameters + common)
+        let page = try ListDocument(try await response.document(named: root))
         guard hasFolders || page.folders.isEmpty else { throw ListDocument.invalid }
         guard !query.includesVersions || page.entries.count <= 2 * Limit.listEntries else {
             throw RemoteError(.sourceInvalid, "its list has too many entries")

@@ -9,9 +9,9 @@ package struct RemoteBucket: RemoteStore {
     private static let parallelParts = 8
 
     package let name: String
-    package let client: RemoteClient
+    package let client: S3Client
 
-    package init(_ name: String, client: RemoteClient) {
+    package init(_ name: String, client: S3Client) {
         self.name = name
         self.client = client
     }
@@ -24,6 +24,17 @@ package struct RemoteBucket: RemoteStore {
         // proxy's 404.
         if (400..<500).contains(response.status) { response = try await place.send(.get) }
         return try await self.object(in: response, at: place, copy: copy)
+    }
+
+    /// Like ``describe(_:version:copy:)``, but also throws if the content is in an archive, which only a GET shows.
+    package func inspect(_ key: ObjectKey, version: String?) async throws(RemoteError) -> RemoteObject? {
+        let place = Place(bucket: self, key: key, version: version)
+        var response = try await place.send(.head)
+        let mayBeArchived =
+            ["GLACIER", "DEEP_ARCHIVE"].contains(response.headers.first("x-amz-storage-class"))
+            || response.headers.first("x-amz-archive-status") != nil
+        if mayBeArchived || (400..<500).contains(response.status) { response = try await place.send(.get) }
+        return try await self.object(in: response, at: place, copy: nil)
     }
 
     package func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (any RemoteContent)? {
@@ -59,13 +70,14 @@ package struct RemoteBucket: RemoteStore {
         }
 
         package func send(
-            _ method: RemoteRequest.Method,
+            _ method: S3Request.Method,
             query: [(String, String?)] = [],
             headers: [HeaderField] = [HeaderField("x-amz-checksum-mode", "ENABLED")]
-        ) async throws(RemoteError) -> RemoteResponse {
-            try await self.bucket.client.send(
+        ) async throws(RemoteError) -> S3Stream {
+            try await self.bucket.client.request(
                 method,
-                "/\(self.bucket.name)/\(self.key)",
+                self.bucket.name,
+                self.key,
                 query: query + [("versionId", self.version)],
                 headers: headers
             )
@@ -73,12 +85,12 @@ package struct RemoteBucket: RemoteStore {
     }
 
     private func object(
-        in response: RemoteResponse,
+        in response: S3Stream,
         at place: Place,
         copy: Version?
     ) async throws(RemoteError) -> RemoteObject? {
         guard response.status == 200 else {
-            let refusal = await self.client.refusal(in: response)
+            let refusal = await response.failure()
             if refusal.isForName { return nil }
             guard refusal.status == 404, ["NoSuchKey", "NoSuchVersion"].contains(refusal.code) else {
                 throw refusal.error
@@ -99,16 +111,13 @@ package struct RemoteBucket: RemoteStore {
         ] where isGone {
             let answer = try await place.send(.get, query: [(subresource, "")], headers: [])
             if answer.status == 403 || answer.isTransientError {
-                throw await self.client.refusal(in: answer).error
+                throw await answer.failure().error
             }
         }
         guard copy?.tags.isEmpty == false || response.headers.first("x-amz-tagging-count") ?? "0" != "0" else {
             return object
         }
-        let document = try await self.client.content(
-            of: try await place.send(.get, query: [("tagging", "")], headers: []),
-            bytesMax: 64 << 10
-        )
+        let document = try await place.send(.get, query: [("tagging", "")], headers: []).content(bytesMax: 64 << 10)
         do throws(S3Error) {
             object.attributes.tags = try TagSet.read(document: document, of: .object)
         } catch {
@@ -136,7 +145,7 @@ package struct RemoteBucket: RemoteStore {
             query: [("attributes", "")],
             headers: [HeaderField("x-amz-object-attributes", "ObjectParts")]
         )
-        let attributes = try? await self.client.document(named: "GetObjectAttributesResponse", in: response)
+        let attributes = try? await response.document(named: "GetObjectAttributesResponse")
         let listed = (attributes?.all("ObjectParts").first?.all("Part") ?? []).compactMap {
             UInt64($0["Size"] ?? "")
         }
@@ -150,13 +159,13 @@ package struct RemoteBucket: RemoteStore {
         var sizes: [UInt64] = []
         while sizes.count < count {
             let numbers = sizes.count + 1...min(count, sizes.count + Self.parallelParts)
-            let responses = await withTaskGroup(of: (Int, RemoteResponse?).self) { group in
+            let responses = await withTaskGroup(of: (Int, S3Stream?).self) { group in
                 for number in numbers {
                     group.addTask {
                         (number, try? await place.send(.head, query: [("partNumber", "\(number)")], headers: []))
                     }
                 }
-                return await group.reduce(into: [Int: RemoteResponse]()) { $0[$1.0] = $1.1 }
+                return await group.reduce(into: [Int: S3Stream]()) { $0[$1.0] = $1.1 }
             }
             for number in numbers {
                 guard let response = responses[number], !response.isTransientError else {

@@ -16,7 +16,7 @@ actor RemoteRange: BodySource {
     private let object: RemoteObject
     private let place: RemoteBucket.Place
     private let end: UInt64
-    private var reader: ResponseReader?
+    private var response: S3Stream?
     private var offset: UInt64
     private var continuesFrom: UInt64 = 0
 
@@ -27,41 +27,42 @@ actor RemoteRange: BodySource {
         _ range: Range<UInt64>,
         of object: RemoteObject,
         at place: RemoteBucket.Place,
-        from response: RemoteResponse? = nil
+        from response: S3Stream? = nil
     ) {
         precondition(response != nil || !range.isEmpty, "An empty range cannot be requested.")
         self.object = object
         self.place = place
         self.offset = range.lowerBound
         self.end = range.upperBound
-        self.reader = response.map { ResponseReader($0, time: place.bucket.client.time) }
+        self.response = response
     }
 
     func next() async throws -> ByteBuffer? {
         while true {
-            var reader = if let reader = self.reader { reader } else { try await self.requestRest() }
-            do throws(RemoteError) {
-                guard let buffer = try await reader.next() else { return nil }
-                self.reader = reader
+            let response = if let response = self.response { response } else { try await self.requestRest() }
+            do {
+                guard let buffer = try await response.next() else { return nil }
+                self.response = response
                 self.offset += UInt64(buffer.readableBytes)
                 if buffer.readableBytes > 0 { return buffer }
             } catch {
                 guard self.object.etag != nil, self.offset >= self.continuesFrom, self.offset < self.end,
                     !Task.isCancelled
-                else { throw error }
+                else { throw RemoteError(after: error) }
                 self.continuesFrom = self.offset + Self.progressBytesMin
-                self.reader = nil
+                self.response = nil
             }
         }
     }
 
-    private func requestRest() async throws(RemoteError) -> ResponseReader {
+    private func requestRest() async throws(RemoteError) -> S3Stream {
         let range = "\(self.offset)-\(self.end - 1)"
         let etag = self.object.etag ?? ""
         let response = try await self.place.send(
             .get,
             headers: [HeaderField("range", "bytes=\(range)"), HeaderField("if-match", "\"\(etag)\"")]
         )
+        if response.isTransientError { throw await response.failure().error }
         // Some stores ignore the condition or the range of a request, so the response's ETag and range are checked.
         let headers = response.headers
         let size = self.object.size
@@ -77,7 +78,7 @@ actor RemoteRange: BodySource {
                 "its answer (\(response.status)) is not bytes \(range) of the same object"
             )
         }
-        return ResponseReader(response, time: self.place.bucket.client.time)
+        return response
     }
 }
 
@@ -88,7 +89,7 @@ actor RemoteDownload: RemoteContent {
     private let body: RemoteRange
     private var digests: ContentDigests
 
-    init(of object: RemoteObject, at place: RemoteBucket.Place, partSizes: [UInt64], from response: RemoteResponse) {
+    init(of object: RemoteObject, at place: RemoteBucket.Place, partSizes: [UInt64], from response: S3Stream) {
         self.object = object
         self.partSizes = partSizes
         self.body = RemoteRange(0..<object.size, of: object, at: place, from: response)

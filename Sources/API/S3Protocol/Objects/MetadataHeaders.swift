@@ -3,6 +3,7 @@ package import StoreModel
 /// Converts object metadata from and to headers.
 package enum MetadataHeaders {
     package static let prefix = "x-amz-meta-"
+    package static let redirect = "x-amz-website-redirect-location"
 
     /// Parses the metadata of a new object.
     ///
@@ -47,7 +48,7 @@ package enum MetadataHeaders {
         add("Content-Encoding", metadata.contentEncoding)
         add("Content-Language", metadata.contentLanguage)
         add("Expires", metadata.expires)
-        add("x-amz-website-redirect-location", metadata.websiteRedirect)
+        add(Self.redirect, metadata.websiteRedirect)
         for item in metadata.user where Self.isToken(item.name) {
             header(Self.prefix + item.name, EncodedWord.encode(item.value))
         }
@@ -119,11 +120,10 @@ package enum MetadataHeaders {
 
     /// Parses the redirect location that a website returns for the object.
     package static func websiteRedirect(_ headers: [HeaderField]) throws(S3Error) -> String? {
-        let name = "x-amz-website-redirect-location"
-        guard let value = headers.first(name) else { return nil }
+        guard let value = headers.first(Self.redirect) else { return nil }
         guard ["/", "http://", "https://"].contains(where: { value.utf8.starts(with: $0.utf8) }) else {
             throw S3Error(.invalidRedirectLocation)
         }
-        return try Self.checked(name, value, max: ObjectMetadata.headerBytes)
+        return try Self.checked(Self.redirect, value, max: ObjectMetadata.headerBytes)
     }
 }

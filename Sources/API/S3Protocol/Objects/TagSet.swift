@@ -5,6 +5,14 @@ package import StoreModel
 /// Source: S3 API Reference, "PutObjectTagging", "PutBucketTagging"; S3 User Guide, "Categorizing your storage using
 /// tags".
 package enum TagSet {
+    package static let header = "x-amz-tagging"
+
+    /// The header that gives these tags to a new object; none without tags.
+    package static func headers(_ tags: [Tag]) -> [HeaderField] {
+        let pairs = tags.map { "\(PercentEncoding.encode($0.key.utf8))=\(PercentEncoding.encode($0.value.utf8))" }
+        return tags.isEmpty ? [] : [HeaderField(Self.header, pairs.joined(separator: "&"))]
+    }
+
     /// What the tags belong to.
     package enum Subject: Hashable, Sendable {
         case object
@@ -30,7 +38,7 @@ package enum TagSet {
 
     /// Parses `x-amz-tagging`: `kind=cat&colour=black`, encoded like a query; no tags if absent.
     package static func read(_ headers: [HeaderField]) throws(S3Error) -> [Tag] {
-        guard let text = headers.first("x-amz-tagging"), !text.isEmpty else { return [] }
+        guard let text = headers.first(Self.header), !text.isEmpty else { return [] }
         let isQuery = text.utf8.split(separator: UInt8(ascii: "&")).allSatisfy { pair in
             pair.count { $0 == UInt8(ascii: "=") } <= 1
         }
@@ -39,7 +47,7 @@ package enum TagSet {
             throw .invalidArgument(
                 "The header 'x-amz-tagging' shall be encoded as UTF-8 then URLEncoded URL query "
                     + "parameters without tag name duplicates.",
-                "x-amz-tagging",
+                Self.header,
                 text
             )
         }

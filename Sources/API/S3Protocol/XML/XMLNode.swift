@@ -16,8 +16,6 @@ package struct XMLNode: Hashable, Sendable {
 
     /// The limits of a document's text beyond ASCII, in bytes: see ``TextBudget``.
     package struct TextLimits: Sendable {
-        /// A client trusts the responses of its server.
-        package static let none = TextLimits(field: .max, text: .max, sum: .max)
         /// Another store may repeat a key in any field, and have longer keys than S3.
         package static let remote = TextLimits(field: 4 << 10, text: 4 << 10, sum: 2 << 20)
         /// The 50 longest tags fit into the sum.

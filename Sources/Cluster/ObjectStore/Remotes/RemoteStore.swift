@@ -180,11 +180,23 @@ package struct RemoteVersion: Hashable, Sendable {
 
 /// Why another store has given no usable answer.
 package struct RemoteError: Error, Hashable, Sendable, CustomStringConvertible {
-    package let problem: JobProblem
+    /// What a store refuses in a write that it may take in another form.
+    package enum Refusal: Sendable {
+        case condition
+        /// A header or an operation that the store lacks.
+        case feature
+        /// The list of parts in a completion.
+        case parts
+    }
+
+    package var problem: JobProblem
     /// Printable ASCII, at most `ImportRun.errorBytes`: it may quote the other store.
     package let description: String
     /// Whether the store answers, but not the remote tier that has the object's content.
     package var isOfTier = false
+    /// The pause that the store asks for because it gets too many requests; nil for any other error.
+    package var slowDown: Duration?
+    package var refusal: Refusal?
 
     package init(_ problem: JobProblem, _ detail: String) {
         self.problem = problem

@@ -13,10 +13,8 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     package static let third = ClusterFormat(9)
     /// The format of release 0.4.0, which adds the generations of jobs, and snapshots that count in no quota.
     package static let fourth = ClusterFormat(10)
-    /// The format of the development builds between 0.2.0 and 0.3.0, whose records have other versions.
-    ///
-    /// No node writes this format, and none starts on a directory that has it.
-    package static let unreleased = ClusterFormat(7)
+    /// The format of the builds between 0.2.0 and 0.3.0; no node writes it, and a start migrates it to ``second``.
+    package static let interim = ClusterFormat(7)
     /// The newest format that this release reads.
     package static let newest = fourth
 

@@ -21,6 +21,11 @@ package struct RemoteCopyMark: Hashable, Sendable, BinaryRecord {
         StableHash.value(ofWords: bucket.encoded + key.bytes)
     }
 
+    /// The value of ``source`` in the marks that a cluster of format 7 has left at its targets.
+    package static func interimSource(_ key: ObjectKey, in bucket: BucketName) -> UInt64 {
+        StableHash.value(ofWords: bucket.encoded + key.bytes)
+    }
+
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.source = try reader.read()
         self.version = try VersionID(from: &reader)

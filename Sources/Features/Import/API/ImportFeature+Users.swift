@@ -85,7 +85,7 @@ extension ImportFeature {
     /// with the remaining keys.
     private func export(of remote: RemoteRecord, skipping known: Set<String>) async throws -> MinIOExport {
         let environment = self.store.metadata.environment
-        let client: RemoteClient
+        let client: S3Client
         let archive: [UInt8]
         do throws(RemoteError) {
             client = try self.remotes.connector.client(of: remote)

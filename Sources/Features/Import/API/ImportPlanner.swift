@@ -53,7 +53,7 @@ struct ImportPlanner: Sendable {
     private let present: BucketSettings?
 
     init(_ request: ImportRequest, into bucket: String, of feature: ImportFeature) async throws {
-        guard let name = BucketName(bucket), RemoteClient.isBucketName(request.source) else {
+        guard let name = BucketName(bucket), S3Client.isBucketName(request.source) else {
             throw AdminError(.invalid, "invalid bucket name: \(bucket) (an import can give it another)")
         }
         self.request = request
@@ -457,7 +457,7 @@ struct ImportPlanner: Sendable {
         guard let newest = entry.versions.last(where: { !$0.isMarker }) else { return .success(nil) }
         guard !hasFailed.load(ordering: .relaxed) else { return nil }
         do throws(RemoteError) {
-            return .success(try await self.source.describe(entry.key, version: newest.id, copy: nil))
+            return .success(try await self.source.inspect(entry.key, version: newest.id))
         } catch {
             if error.problem == .sourceUnavailable { hasFailed.store(true, ordering: .relaxed) }
             return .failure(error.problem)

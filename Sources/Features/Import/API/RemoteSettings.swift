@@ -71,8 +71,8 @@ package struct RemoteSettings: Sendable {
             for text in dropped { self.note(text) }
         }
         for (subresource, root) in Self.unsupported {
-            let response = try await source.client.send(.get, "/\(source.name)", query: [(subresource, "")])
-            if (try? await source.client.document(named: root, in: response))?.isBlank == false {
+            let response = try await source.client.request(.get, source.name, query: [(subresource, "")])
+            if (try? await response.document(named: root))?.isBlank == false {
                 let remedies = ["notification": "subscribe to a webhook here", "website": "configure the site here"]
                 let reason = remedies[subresource] ?? "buckets here have none"
                 self.note("The setting \(subresource): \(reason).")
@@ -154,9 +154,9 @@ package struct RemoteSettings: Sendable {
         parse: ([UInt8]) throws(S3Error) -> [UInt8]?
     ) async throws(RemoteError) -> [UInt8]? {
         let client = self.source.client
-        let response = try await client.send(.get, "/\(self.source.name)", query: [(subresource, "")])
+        let response = try await client.request(.get, self.source.name, query: [(subresource, "")])
         guard response.status == 200 else {
-            let refusal = await client.refusal(in: response)
+            let refusal = await response.failure()
             if response.status == 404, refusal.code.isEmpty {
                 // A 404 without an S3 error code is ambiguous: Garage sends it if a bucket has no lifecycle rules, and
                 // a proxy sends it if the store behind it is down. So the bucket is listed as a test. The list throws
@@ -172,7 +172,7 @@ package struct RemoteSettings: Sendable {
             }
             return nil
         }
-        let body = try await client.content(of: response)
+        let body = try await response.content()
         // A store that does not know the subresource answers with a list of the bucket, which means that there is no
         // such setting.
         guard !body.isEmpty, (try? XMLNode(parsing: body, limits: .remote))?.name != "ListBucketResult" else {
@@ -282,8 +282,8 @@ extension RemoteBucket {
     /// The function sends a GetBucketVersioning request, and checks for the error `importFromItself`, which a cluster
     /// returns when it receives a request of its own import.
     package func refusesOwnImport() async throws(RemoteError) -> Bool {
-        let response = try await self.client.send(.get, "/\(self.name)", query: [("versioning", "")])
-        let refusal = await self.client.refusal(in: response)
+        let response = try await self.client.request(.get, self.name, query: [("versioning", "")])
+        let refusal = await response.failure()
         guard !refusal.isTransient else { throw refusal.error }
         return refusal.isFromTarget
     }
@@ -293,9 +293,9 @@ extension RemoteBucket {
     /// A proxy may hide the `Server` header, so the function requests an absent key and also looks for `x-minio-`
     /// headers in the response.
     package func isOfMinIO() async throws(RemoteError) -> Bool {
-        let response = try await self.client.send(.head, "/\(self.name)/.triolet-absent")
+        let response = try await self.client.request(.head, self.name, ObjectKey(".triolet-absent"))
         guard !response.isTransientError else {
-            throw await self.client.refusal(in: response).error
+            throw await response.failure().error
         }
         return response.headers.contains {
             $0.name.hasPrefix("x-minio-") || $0.name == "server" && $0.value.hasPrefix("MinIO")

@@ -33,6 +33,8 @@ final class ImportPage: Sendable {
     private let requests: AsyncSemaphore
     /// Limits the concurrent downloads that are longer than one chunk, because each holds several chunks in memory.
     private let longRequests: AsyncSemaphore
+    /// The source has asked for no request before this time.
+    private let quietUntil = Mutex(MonotonicInstant.zero)
 
     init(
         of step: ImportStep,
@@ -96,7 +98,9 @@ final class ImportPage: Sendable {
         let start = self.time.now
         var visitor = visitor
         var pause = self.step.registry.settings.retryPause
-        for number in 1...PageRun.triesMax {
+        var slowDowns = SlowDownPauses()
+        var failures = 0
+        while true {
             guard !Task.isCancelled else { throw ClusterError(.cancelled) }
             do { try await visitor.attempt() } catch {
                 guard !Task.isCancelled else { throw ClusterError(.cancelled) }
@@ -105,8 +109,10 @@ final class ImportPage: Sendable {
                 if let outage = RemoteError(behind: error), outage.isOfTier, !self.step.run.acceptsLoss {
                     throw outage
                 }
+                if try await self.slowsDown(after: RemoteError(behind: error), by: &slowDowns) { continue }
                 let problem = JobProblem(ofImport: error)
-                if try await number < self.triesMax(after: problem) {
+                failures += 1
+                if try await failures < self.triesMax(after: problem) {
                     await self.time.sleep(for: pause)
                     pause *= 2
                     continue
@@ -122,6 +128,16 @@ final class ImportPage: Sendable {
         if self.step.run.bytesPerSecond == 0, self.step.registry.activity.areClientsActive() {
             await self.time.sleep(for: self.step.share.pause(after: self.time.now.elapsed(since: start)))
         }
+    }
+
+    /// Waits if the source asks for fewer requests; returns false if `error` counts as a failure of the key.
+    private func slowsDown(after error: RemoteError?, by pauses: inout SlowDownPauses) async throws -> Bool {
+        guard let asked = error?.slowDown, let pause = pauses.next(after: error) else { return false }
+        self.quietUntil.withLock { $0 = max($0, self.time.now.advanced(by: asked)) }
+        await self.time.sleep(for: pause)
+        // If the source answers nothing at all, the whole run waits, and its status says so.
+        if pauses.count == 2 { _ = try await self.request { try await $0.list(.probe, from: nil) } }
+        return true
     }
 
     /// How often a key with this problem is tried; throws if the problem would affect all keys.
@@ -166,6 +182,8 @@ final class ImportPage: Sendable {
         defer { if isLong { self.longRequests.release() } }
         await self.requests.acquire()
         defer { self.requests.release() }
+        let quiet = self.quietUntil.withLock { $0 }
+        if self.time.now < quiet { await self.time.sleep(for: quiet.elapsed(since: self.time.now)) }
         guard !Task.isCancelled else { throw ClusterError(.cancelled) }
         return try await work(self.source)
     }

@@ -97,7 +97,7 @@ extension RemotesFeature {
     ///
     /// The function must not be inlined, or Swift 6.3 crashes in a release build.
     @inline(never)
-    package func client(of name: String, importingInto target: ImportTarget? = nil) async throws -> RemoteClient {
+    package func client(of name: String, importingInto target: ImportTarget? = nil) async throws -> S3Client {
         try self.connector.client(of: try await self.remote(name), importingInto: target)
     }
 

@@ -22,10 +22,13 @@ final class RemoteCopyUpload: Sendable {
         var md5: [UInt8] = []
     }
 
+    /// The target has refused to join parts of different sizes, as R2 does.
+    private struct UnequalParts: Error {}
+
     private static let parallelParts = 4
     /// How often one part is tried, so that a short outage does not restart the upload of a large object.
     private static let attemptsMax = 5
-    /// The part size for an object that is too large for one request, and whose original parts are unknown.
+    /// The part size for a large object whose original parts are unknown, or are refused.
     private static let partBytes: UInt64 = 64 << 20
 
     private let version: Version
@@ -54,6 +57,14 @@ final class RemoteCopyUpload: Sendable {
     func run() async throws {
         var headers = self.attributes
         if self.version.encryption != nil { headers += try await self.encryption() }
+        do { try await self.send(headers: headers) } catch is UnequalParts {
+            self.target.traits.learn(.needsEqualParts)
+            try await self.send(headers: headers)
+        }
+    }
+
+    private func send(headers: [HeaderField]) async throws {
+        var headers = headers
         let isWholeCopy = self.twin?.object?.etag == self.version.etag && self.version.size <= Limit.objectBytes
         let parts = isWholeCopy ? [] : try await self.parts()
         guard parts.isEmpty else { return try await self.send(parts, headers: headers) }
@@ -76,13 +87,11 @@ final class RemoteCopyUpload: Sendable {
             headers += [HeaderField("content-md5", Base64.text(md5))] + self.mark(etag: Hexadecimal.text(md5))
             if let shown = self.wholeChecksum { headers.append(Self.header(of: shown)) }
         }
-        try await self.target.replace(self.old, by: self.version) { conditions in
-            try await self.target.write(
-                .put,
-                self.name,
-                headers: headers + conditions,
-                body: self.twin == nil ? self.body(whole) : nil
-            )
+        try await self.target.storing(headers) { headers in
+            try await self.target.replace(self.old, by: self.version) { conditions in
+                let request = self.name.request(.put).with(headers + conditions)
+                try await self.write(request, content: self.twin == nil ? whole : nil)
+            }
         }
     }
 
@@ -113,12 +122,7 @@ final class RemoteCopyUpload: Sendable {
         LockHeaders.write(self.target.lock(of: self.version)) {
             headers.append(HeaderField($0, $1))
         }
-        let tags = self.version.tags.map {
-            "\(PercentEncoding.encode($0.key.utf8))=\(PercentEncoding.encode($0.value.utf8))"
-        }
-        if !tags.isEmpty {
-            headers.append(HeaderField("x-amz-tagging", tags.joined(separator: "&")))
-        }
+        headers += TagSet.headers(self.version.tags)
         if self.isTriolet, self.version.storageClass != .standard {
             headers.append(HeaderField("x-amz-storage-class", self.version.storageClass.rawValue))
         }
@@ -144,10 +148,6 @@ final class RemoteCopyUpload: Sendable {
         ]
     }
 
-    private func body(_ range: Range<UInt64>) -> RemoteRequest.Body {
-        .content(self.content.read(range), bytes: UInt64(range.count))
-    }
-
     private func md5(of range: Range<UInt64>) async throws -> [UInt8] {
         let reader = self.content.read(range)
         var digest = Digest(.md5)
@@ -169,7 +169,9 @@ final class RemoteCopyUpload: Sendable {
         for asked in [[], [HeaderField(EncryptionHeaders.algorithm, "AES256")]] {
             do {
                 var confirmed = try await self.withUpload(headers: asked) { upload in
-                    let headers = try await self.write(upload.request(ofPart: 1), body: .document([0])).headers
+                    var part = upload.request(ofPart: 1)
+                    part.body = .document([0])
+                    let headers = try await self.write(part).fields
                     _ = try? await self.write(upload.abortRequest)
                     return headers
                 }
@@ -213,14 +215,24 @@ final class RemoteCopyUpload: Sendable {
         }
         // An empty multipart object has no manifest that lists its parts, so its one empty part is made up here.
         if size == 0, self.version.isMultipart { return [Part(number: 1, range: 0..<0)] }
-        if parts.last?.range.upperBound == size, parts.dropLast().allSatisfy({ $0.range.count >= Limit.partBytesMin }) {
+        let needsEqualParts = self.target.traits.has(.needsEqualParts)
+        if parts.last?.range.upperBound == size, parts.dropLast().allSatisfy({ $0.range.count >= Limit.partBytesMin }),
+            !needsEqualParts || Self.areEqual(parts)
+        {
             return parts
         }
-        guard size > Limit.objectBytes else { return [] }
+        // R2 takes a little less in one request than S3 does.
+        guard size > Limit.objectBytes - (self.isTriolet ? 0 : Limit.partBytesMin) else { return [] }
         let bytes = max(Self.partBytes, (size - 1) / UInt64(Limit.parts) + 1)
         return stride(from: 0, to: size, by: Int(bytes)).enumerated().map {
             Part(number: $0 + 1, range: $1..<min(size, $1 + bytes))
         }
+    }
+
+    /// Whether all parts but the last have one size, and the last is no larger.
+    private static func areEqual(_ parts: [Part]) -> Bool {
+        let sizes = parts.map(\.range.count)
+        return sizes.dropLast().allSatisfy { $0 == sizes[0] } && sizes.max() == sizes.first
     }
 
     private func send(_ planned: [Part], headers: [HeaderField]) async throws {
@@ -244,8 +256,10 @@ final class RemoteCopyUpload: Sendable {
             // The target's key is checked again, because the parts may have taken hours, and some stores ignore the
             // condition of the completion.
             if !self.isTriolet { try await self.target.checkUnchanged(self.old) }
-            try await self.target.replace(self.old, by: self.version) { conditions in
-                try await self.write(completion, headers: conditions)
+            do {
+                try await self.target.replace(self.old, by: self.version) { try await self.write(completion.with($0)) }
+            } catch let error as RemoteError where error.refusal == .parts && !self.isTriolet && !Self.areEqual(parts) {
+                throw UnequalParts()
             }
         }
     }
@@ -276,16 +290,17 @@ final class RemoteCopyUpload: Sendable {
                     "bytes=\(part.range.lowerBound)-\(part.range.upperBound - 1)"
                 )
                 let headers = self.source(twin) + (part.range.count == self.version.size ? [] : [range])
-                return try await self.write(request, headers: headers).document?["ETag"] ?? ""
+                return try await self.write(request.with(headers)).document()["ETag"] ?? ""
             }
             var headers = [HeaderField("content-md5", Base64.text(part.md5))]
             if let checksum = part.checksum { headers.append(Self.header(of: checksum)) }
-            return try await self.write(request, headers: headers, body: self.body(part.range)).headers.first("etag")
-                ?? ""
+            return try await self.write(request.with(headers), content: part.range)[header: "etag"] ?? ""
         } catch let error as RemoteError
             where error.problem == .sourceUnavailable && attempt < Self.attemptsMax && !Task.isCancelled
         {
-            await self.target.client.time.sleep(for: .seconds((attempt - 1) * (attempt - 1)))
+            await self.target.client.time.sleep(
+                for: max(.seconds((attempt - 1) * (attempt - 1)), error.slowDown ?? .zero)
+            )
             return try await self.send(part, of: upload, attempt: attempt + 1)
         }
     }
@@ -303,84 +318,20 @@ final class RemoteCopyUpload: Sendable {
                 to: self.name.key.description,
                 in: self.name.bucket,
                 headers: headers,
-                create: { try await self.write($0).document },
+                create: { request in
+                    try await self.target.storing(request.headers) { try await self.write(request.with($0)) }.document()
+                },
                 abort: { _ = try? await self.write($0.abortRequest) },
                 body: body
             )
         } catch is S3Failure { throw RemoteError(.sourceInvalid, "its answer has no UploadId") }
     }
 
-    /// Sends one request of a multipart upload to the target, with `headers` added to the request's own.
-    ///
-    /// If `body` is not nil, it is sent instead of `request.body`.
+    /// Sends a request to the target, with a range of the version's content as its body.
     @discardableResult
-    private func write(_ request: S3Request, headers: [HeaderField] = [], body: RemoteRequest.Body? = nil) async throws
-        -> (headers: [HeaderField], document: XMLNode?)
-    {
-        guard let method = RemoteRequest.Method(rawValue: request.method) else {
-            preconditionFailure("An upload has no request \(request.method)")
-        }
-        return try await self.target.write(
-            method,
-            self.name,
-            query: request.query,
-            headers: request.headers + headers,
-            body: body ?? request.body.map { .document(Array($0.readableBytesView)) }
-        )
-    }
-
-}
-
-/// The user metadata that marks an object at another store as a remote copy.
-///
-/// It includes the size and the ETag, because a client may copy metadata onto other content.
-///
-///     mark | size u64 | hash of the ETag u64
-struct MetadataMark: BinaryRecord {
-    static let header = MetadataHeaders.prefix + "triolet-replica"
-
-    private let mark: RemoteCopyMark
-    private let size: UInt64
-    private let etagHash: UInt64
-
-    /// `etag` is the ETag that an S3 store will compute for the remote copy.
-    init(of version: Version, at name: RemoteCopyName, etag: String) {
-        self.mark = RemoteCopyMark(source: name.source, version: version.id, time: version.modified)
-        self.size = version.size
-        self.etagHash = StableHash.value(ofWords: Array(etag.utf8))
-    }
-
-    init?(in headers: [HeaderField]) {
-        guard let bytes = headers.first(Self.header).flatMap(Base64.bytes) else { return nil }
-        try? self.init(decoding: bytes)
-    }
-
-    var field: HeaderField { HeaderField(Self.header, Base64.text(self.encoded)) }
-
-    /// Returns the mark, which identifies the replicated source version, if the target's `object` still has the size
-    /// and ETag that were recorded with the mark.
-    ///
-    /// The result is nil if they differ, which means that the object no longer has the replicated content.
-    func mark(confirmedBy object: RemoteObject) -> RemoteCopyMark? {
-        guard object.size == self.size else { return nil }
-        // Skip the comparison of the ETag if the object has none, or if it is encrypted, because the ETag then does not
-        // follow from the content. The exception is a single-part object with encryption that the store manages
-        // (SSE-S3), whose ETag is still compared.
-        guard let etag = object.etag,
-            object.encryption == nil || object.encryption == .managed && object.partCount == nil
-        else { return self.mark }
-        return StableHash.value(ofWords: Array(etag.lowercased().utf8)) == self.etagHash ? self.mark : nil
-    }
-
-    init(from reader: inout ByteReader) throws(RecordError) {
-        self.mark = try RemoteCopyMark(from: &reader)
-        self.size = try reader.read()
-        self.etagHash = try reader.read()
-    }
-
-    func encode(into writer: inout ByteWriter) {
-        self.mark.encode(into: &writer)
-        writer.write(self.size)
-        writer.write(self.etagHash)
+    private func write(_ request: S3Request, content range: Range<UInt64>? = nil) async throws -> S3Response {
+        guard let range else { return try await self.target.write(request, to: self.name) }
+        let reader = self.content.read(range)
+        return try await self.target.write(request, to: self.name, content: reader, bytes: UInt64(range.count))
     }
 }

@@ -161,17 +161,21 @@ final class ReplicationAdmin {
         if settings.takesOnlyRemoteCopies { throw ClusterError(replicaOnly: self.name) }
         let profile: TargetProfile
         let lack: String?
+        var losses = TargetLosses()
         do {
             let store = try await self.feature.replicator.open(target)
             profile = store.profile
             lack = try await self.lackOfPoints(for: request, from: bucket, to: target, in: store)
+            if settings.replication == nil, !profile.isTriolet, let s3 = store as? S3Target {
+                losses = try await TargetLosses(of: self.name, in: self.store, at: target, s3)
+            }
         } catch let error as RemoteError {
             throw RemoteError(error.problem, "\(target): \(error)")
         }
         let scope: ReplicationScope = lack == nil ? .mirror : settings.acceptedSource == nil ? .objects : .originals
         let dropsLocks = settings.hasObjectLock && !profile.hasObjectLock
         let isConfirmed = settings.replication.map { $0.target == target && $0.dropsLocks } ?? false
-        var risks: [String] = []
+        var risks = losses.risks
         if dropsLocks, !isConfirmed {
             risks.append("\(self.name) has object lock and \(target) has none, so remote copies lose their locks")
         }
@@ -187,7 +191,7 @@ final class ReplicationAdmin {
             )
         }
         if !risks.isEmpty { try await confirm(risks.joined(separator: "; ")) }
-        var warnings = self.warnings(of: request, from: settings, to: profile, lack: lack)
+        var warnings = self.warnings(of: request, from: settings, to: profile, lack: lack) + losses.warnings
         let now = self.store.metadata.ballots.now()
         try await self.change { old in
             if let old, old.target != target {
@@ -271,7 +275,7 @@ final class ReplicationAdmin {
             } + ["", ""]
         let prefix = KeyPrefix.folder(parts[2])
         try AdminError.require(
-            RemoteClient.isBucketName(parts[1]) && prefix.utf8.count <= Self.prefixBytesMax
+            S3Client.isBucketName(parts[1]) && prefix.utf8.count <= Self.prefixBytesMax
                 && ObjectKey(prefix)?.mayLeaveItsFolder != true,
             "target (valid: REMOTE/BUCKET, and optionally a folder of \(Self.prefixBytesMax) bytes)"
         )

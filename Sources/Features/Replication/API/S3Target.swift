@@ -17,6 +17,7 @@ extension S3Connector: TargetConnector {
         return S3Target(
             client: client,
             profile: try await TargetProfile(of: target, asking: client),
+            traits: self.traits(of: target.bucket, at: remote),
             throttle: throttle
         )
     }
@@ -27,19 +28,19 @@ extension S3Connector: TargetConnector {
 /// A Triolet gets the same requests as any other store, with one further header that has the mark of a remote copy.
 /// Other stores keep that mark in user metadata. What stores really do: docs/reference/replication.md, "Targets".
 final class S3Target: TargetStore {
-    let client: RemoteClient
+    let client: S3Client
     let profile: TargetProfile
     /// The headers with which a trial upload has shown that the target encrypts; nil before that trial.
     let encryption = Mutex<[HeaderField]?>(nil)
-    /// Whether the target has refused a conditional write although the condition was true; later writes are then sent
-    /// without conditions.
-    private let refusesConditions = Atomic(false)
-    private let throttle: UploadThrottle?
+    /// They outlive this value, which each probe replaces.
+    let traits: StoreTraits
+    let throttle: UploadThrottle?
 
-    init(client: RemoteClient, profile: TargetProfile, throttle: UploadThrottle?) {
-        self.throttle = throttle
+    init(client: S3Client, profile: TargetProfile, traits: StoreTraits, throttle: UploadThrottle?) {
         self.client = client
         self.profile = profile
+        self.traits = traits
+        self.throttle = throttle
     }
 
     func find(_ name: RemoteCopyName, version: String?) async throws -> TargetObject {
@@ -47,18 +48,19 @@ final class S3Target: TargetStore {
             throw RemoteError(.unsupportedKey, "another store may take this key for the path of another object")
         }
         let query = [("versionId", version)]
-        let response = try await self.client.send(
+        let response = try await self.client.request(
             .head,
-            name.path,
+            name.bucket,
+            name.key,
             query: query,
             headers: [HeaderField("x-amz-checksum-mode", "ENABLED")]
         )
         if response.status == 200 { return self.object(name, in: response.headers) }
         // A GET follows the HEAD, because only its body has the error code that tells a missing key from a proxy's 404.
         if response.status != 404 || !self.profile.isTriolet {
-            let answer = try await self.client.send(.get, name.path, query: query)
+            let answer = try await self.client.request(.get, name.bucket, name.key, query: query)
             if answer.status == 200 { return self.object(name, in: answer.headers) }
-            let refusal = await self.client.refusal(in: answer)
+            let refusal = await answer.failure()
             if refusal.error.problem == .needsCustomerKey {
                 return TargetObject(name, state: .unmarked)
             }
@@ -77,7 +79,7 @@ final class S3Target: TargetStore {
             // Normally an object counts as a remote copy only if its mark names this source bucket and key. A nonzero
             // ticket means that the target keeps recovery points and accepts writes only from its source. There, an
             // object whose mark names another source also counts as a remote copy, an outdated one.
-            mark.source == name.source || name.ticket != 0
+            name.isSource(of: mark) || name.ticket != 0
         else { return TargetObject(name, state: .unmarked) }
         var found = TargetObject(name, state: .replica(mark), object: object)
         found.mayHaveTags = headers.first("x-amz-tagging-count") ?? "0" != "0"
@@ -115,18 +117,19 @@ final class S3Target: TargetStore {
             if self.profile.isTriolet, let mark = replica.mark {
                 headers.append(HeaderField(RemoteCopyHeader.name, Base64.text(mark.encoded)))
             }
-            try await self.write(
-                .put,
-                replica.name,
-                query: [(subresource, ""), ("versionId", self.versionID(of: replica))],
-                headers: headers,
-                body: .document(document)
-            )
+            var request = replica.name.request(.put).with(headers)
+            request.query = [(subresource, ""), ("versionId", self.versionID(of: replica))]
+            request.body = .document(document)
+            try await self.write(request, to: replica.name)
         }
-        if replica.mayHaveTags || !version.tags.isEmpty, let tags = try await self.tags(of: replica),
-            Set(tags) != Set(version.tags), tags.isEmpty || !keepsEdits
+        if replica.mayHaveTags || !version.tags.isEmpty, !self.traits.has(.refusesTags),
+            let tags = try await self.tags(of: replica), Set(tags) != Set(version.tags), tags.isEmpty || !keepsEdits
         {
-            try await put("tagging", TagSet.document(version.tags))
+            do { try await put("tagging", TagSet.document(version.tags)) } catch let error as RemoteError
+                where error.refusal == .feature && !self.profile.isTriolet
+            {
+                // B2 answers each read of tags with an empty list, and refuses only this write.
+            }
         }
         let old = object.attributes.lock
         let new = self.lock(of: version)
@@ -163,14 +166,20 @@ final class S3Target: TargetStore {
     /// The caller must not set tags after a nil result, because some stores ignore `?tagging` and would overwrite the
     /// object with the XML of the tags.
     private func tags(of replica: TargetObject) async throws -> [Tag]? {
-        let response = try await self.client.send(
+        let response = try await self.client.request(
             .get,
-            replica.name.path,
+            replica.name.bucket,
+            replica.name.key,
             query: [("tagging", ""), ("versionId", self.versionID(of: replica))]
         )
         guard ![405, 501].contains(response.status), MetadataMark(in: response.headers) == nil else { return nil }
-        let document = try await self.client.content(of: response, bytesMax: 64 << 10)
-        return try? TagSet.read(document: document, of: .object)
+        do throws(RemoteError) {
+            let document = try await response.content(bytesMax: 64 << 10)
+            return try? TagSet.read(document: document, of: .object)
+        } catch {
+            guard error.refusal == .feature else { throw error }
+            return nil
+        }
     }
 
     /// The lock that a version's remote copy gets; it is empty if the target has no object lock.
@@ -185,7 +194,7 @@ final class S3Target: TargetStore {
     func delete(_ replica: TargetObject, at time: HybridTime) async throws {
         let marker = Version(marker: .unstored, isNull: false, modified: time, access: ACL())
         try await self.replace(replica, by: marker) { conditions in
-            try await self.write(.delete, replica.name, headers: conditions)
+            try await self.write(replica.name.request(.delete).with(conditions), to: replica.name)
         }
     }
 
@@ -206,93 +215,20 @@ final class S3Target: TargetStore {
     }
 
     func perform(_ request: RoundRequest, in bucket: String) async throws {
-        let response = try await self.client.send(
+        let response = try await self.client.request(
             .post,
-            "/\(bucket)",
+            bucket,
             query: [(RemoteCopyHeader.subresource, "")],
             headers: [HeaderField(RemoteCopyHeader.name, Base64.text(request.encoded))]
         )
-        guard response.status == 204 else { throw await self.client.refusal(in: response).error }
-    }
-
-    /// Runs a write with conditional headers, so that it succeeds only if the target's key is still as `old` describes
-    /// it.
-    func replace(_ old: TargetObject, by version: Version, request: ([HeaderField]) async throws -> Void) async throws {
-        let condition =
-            old.object == nil
-            ? [HeaderField("if-none-match", "*")]
-            : old.object?.etag.map { [HeaderField("if-match", "\"\($0)\"")] } ?? []
-        if self.profile.isTriolet {
-            let attributes = RemoteCopyAttributes(of: version, source: old.name.source, replacing: old.mark)
-            return try await request(condition + [HeaderField(RemoteCopyHeader.name, Base64.text(attributes.encoded))])
-        }
-        if !self.refusesConditions.load(ordering: .relaxed) {
-            do { return try await request(condition) } catch let error as RemoteError
-                where error.description.hasPrefix("412") || error.description.hasPrefix("501")
-            {
-                // The key is checked by a read instead, because OpenStack Swift has no conditional writes, and Ceph 16
-                // refuses every If-Match.
-                try await self.checkUnchanged(old)
-            }
-        }
-        try await request([])
-        self.refusesConditions.store(true, ordering: .relaxed)
-    }
-
-    /// Throws `targetChanged` unless the target's key is still as `old` describes it.
-    func checkUnchanged(_ old: TargetObject) async throws {
-        guard try await self.find(old.name, version: nil).state == old.state else {
-            throw RemoteError(.targetChanged, "the object changes at the target")
-        }
-    }
-
-    /// Sends a request that changes the target.
-    ///
-    /// - Returns: the headers of the successful response, and its XML document if it has one.
-    @discardableResult
-    func write(
-        _ method: RemoteRequest.Method,
-        _ name: RemoteCopyName,
-        query: [(String, String?)] = [],
-        headers: [HeaderField] = [],
-        body: RemoteRequest.Body? = nil
-    ) async throws -> (headers: [HeaderField], document: XMLNode?) {
-        let ticket = name.ticket == 0 ? [] : [HeaderField(RemoteCopyHeader.ticket, "\(name.ticket)")]
-        func send(_ body: RemoteRequest.Body?) async throws -> RemoteResponse {
-            try await self.client.send(method, name.path, query: query, headers: headers + ticket, body: body)
-        }
-        let response: RemoteResponse
-        if let throttle = self.throttle, case .content(let reader, let bytes) = body {
-            response = try await throttle.upload(reader, bytes: bytes) {
-                try await send(.content($0, bytes: bytes))
-            }
-        } else {
-            response = try await send(body)
-        }
-        guard (200..<300).contains(response.status) else {
-            throw await self.client.refusal(in: response).errorOfWrite
-        }
-        let bytes = try await self.client.body(of: response, bytesMax: 64 << 10)
-        let document = try? XMLNode(parsing: Array(bytes.drop { $0 <= 0x20 }), limits: .remote)
-        // A server-side copy and CompleteMultipartUpload can still fail after the status 200 has been sent. They count
-        // as successful only if the response has an XML document that is not an `Error`.
-        let needsDocument = method == .post || headers.first("x-amz-copy-source") != nil
-        guard document?.name != "Error", document != nil || !needsDocument else {
-            throw RemoteClient.Refusal(status: response.status, isTransient: true, fields: document).errorOfWrite
-        }
-        return (response.headers, document)
-    }
-}
-
-extension RemoteClient.Refusal {
-    fileprivate var errorOfWrite: RemoteError {
-        let isRace = ["PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey"].contains(self.code)
-        return RemoteError(isRace ? .targetChanged : self.error.problem, self.error.description)
+        guard response.status == 204 else { throw await response.failure().error }
     }
 }
 
 extension RemoteCopyName {
     var path: String { "/\(self.bucket)/\(self.key)" }
+
+    func request(_ method: S3Request.Method) -> S3Request { S3Request(method, self.bucket, self.key.description) }
 }
 
 extension ObjectKey {

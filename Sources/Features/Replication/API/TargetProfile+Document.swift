@@ -33,15 +33,14 @@ extension TargetProfile {
         }
     }
 
-    init(of target: ReplicationTarget, asking client: RemoteClient) async throws(RemoteError) {
+    init(of target: ReplicationTarget, asking client: S3Client) async throws(RemoteError) {
         self.init()
-        let path = "/\(target.bucket)"
         let list = [("max-keys", "2"), ("prefix", ObjectKey(target.prefix)?.description)]
-        var response = try await client.send(.get, path, query: list + [(RemoteCopyHeader.subresource, "")])
+        var response = try await client.request(.get, target.bucket, query: list + [(RemoteCopyHeader.subresource, "")])
         if [400, 405, 501].contains(response.status) {
-            response = try await client.send(.get, path, query: list)
+            response = try await client.request(.get, target.bucket, query: list)
         }
-        let bytes = try await client.content(of: response)
+        let bytes = try await response.content()
         let document = try? XMLNode(parsing: bytes, limits: .remote)
         if let document, document.name == Self.root {
             guard document["Allowed"] == "true" else {
@@ -63,14 +62,14 @@ extension TargetProfile {
             throw RemoteError(.sourceInvalid, "its answer is no list of a bucket")
         }
         func isEnabled(_ subresource: String, by element: String) async throws(RemoteError) -> Bool {
-            let response = try await client.send(.get, path, query: [(subresource, "")])
+            let response = try await client.request(.get, target.bucket, query: [(subresource, "")])
             // The probe fails on a 403 or a transient error. Treating such an answer as "not enabled" would make the
             // sender leave out old versions or locks without any warning.
             guard !response.isTransientError, response.status != 403 else {
-                let error = await client.refusal(in: response).error
+                let error = await response.failure().error
                 throw RemoteError(error.problem, "GET ?\(subresource): \(error)")
             }
-            let bytes = try await client.body(of: response, bytesMax: RemoteClient.documentBytesMax)
+            let bytes = try await response.body()
             return (try? XMLNode(parsing: bytes, limits: .remote))?[element] == "Enabled"
         }
         self.keepsVersions = try await isEnabled("versioning", by: "Status")

@@ -25,6 +25,7 @@ final class KeyReplicator {
     private let name: ObjectName
     private let link: TargetLink
     private var failures = 0
+    private var slowDowns = SlowDownPauses()
     private var lastSent: VersionID?
     /// The replication step that is being executed.
     private var attempt: ReplicationStep?
@@ -98,6 +99,7 @@ final class KeyReplicator {
             do {
                 if try await self.confirmationStep(toward: snapshot) { return }
             } catch let error as RemoteError {
+                if await self.slowsDown(after: error) { continue }
                 self.failures += 1
                 guard [.sourceUnavailable, .targetChanged].contains(error.problem), self.failures < Self.attemptsMax
                 else {
@@ -315,6 +317,7 @@ final class KeyReplicator {
         // which this write was sent, the refusal says nothing about the key. So the key stays pending, with no failure
         // recorded and no immediate retry.
         if let epoch = self.epoch, profile.points?.target?.epoch != epoch { return false }
+        if await self.slowsDown(after: error) { return true }
         self.failures += 1
         if [.sourceUnavailable, .targetChanged].contains(error.problem), self.failures < Self.attemptsMax {
             await self.link.time.sleep(for: self.link.interval * (self.failures - 1))
@@ -338,8 +341,16 @@ final class KeyReplicator {
         return false
     }
 
+    /// Waits if the target asks for fewer requests; returns false if `error` counts as a failure of the key.
+    private func slowsDown(after error: RemoteError) async -> Bool {
+        guard let pause = self.slowDowns.next(after: error) else { return false }
+        await self.link.time.sleep(for: pause)
+        return true
+    }
+
     private func find(in store: any TargetStore) async throws -> TargetObject {
-        guard var name = RemoteCopyName(of: self.name.key, in: self.link.id, at: self.link.rules.target) else {
+        let link = self.link
+        guard var name = RemoteCopyName(of: self.name.key, in: link.id, named: link.name, at: link.rules.target) else {
             throw RemoteError(.unsupportedKey, "the key is too long with the target's prefix")
         }
         name.ticket = self.epoch?.ticket ?? 0
@@ -473,7 +484,7 @@ final class KeyReplicator {
             ? try await self.link.bucket() : try? await self.metadata.bucketRecord(copySource.bucket)
         guard copySource.checksum != nil, let bucket, let target = bucket.settings.replication?.target,
             target.remote == self.link.rules.target.remote,
-            let name = RemoteCopyName(of: copySource.key, in: bucket.id, at: target)
+            let name = RemoteCopyName(of: copySource.key, in: bucket.id, named: copySource.bucket, at: target)
         else { return nil }
         let current = try await store.find(name, version: nil)
         #if INJECTED_BUGS

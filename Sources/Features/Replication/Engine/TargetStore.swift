@@ -39,16 +39,21 @@ package struct RemoteCopyName: Hashable, Sendable {
     package let key: ObjectKey
     /// Identifies the source bucket and key; each remote copy of the key has this value in `RemoteCopyMark.source`.
     package let source: UInt64
+    private let interimSource: UInt64
     /// The `Epoch.ticket` that each write of the key carries; 0 if the target keeps no recovery points.
     package var ticket: UInt64 = 0
 
     /// Derives the name at the target from the source's key; returns nil if that name would be too long.
-    package init?(of source: ObjectKey, in bucket: BucketID, at target: ReplicationTarget) {
+    package init?(of source: ObjectKey, in bucket: BucketID, named name: BucketName, at target: ReplicationTarget) {
         guard let key = target.key(for: source) else { return nil }
         self.bucket = target.bucket
         self.key = key
         self.source = RemoteCopyMark.source(source, in: bucket)
+        self.interimSource = RemoteCopyMark.interimSource(source, in: name)
     }
+
+    /// Whether a mark names this bucket and key as its source.
+    package func isSource(of mark: RemoteCopyMark) -> Bool { [self.source, self.interimSource].contains(mark.source) }
 }
 
 /// What a read has found at a target.

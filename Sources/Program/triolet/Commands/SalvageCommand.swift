@@ -71,7 +71,7 @@ struct SalvageCommand: AsyncParsableCommand {
         }
 
         return BucketTarget(
-            client: try self.s3.session().client,
+            session: try self.s3.session(),
             bucket: String(bucket),
             prefix: path.dropFirst().map { $0 + "/" }.joined(),
             partBytes: min(Limit.partBytesMax, max(Limit.partBytesMin, try ByteSize.argument(self.partSize)))

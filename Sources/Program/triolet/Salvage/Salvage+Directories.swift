@@ -28,11 +28,7 @@ extension Salvage {
                 continue
             }
             try Self.check(path)
-            let rows = await Self.rows(in: path)
-            // A development build may have upgraded a directory that release 0.2.0 has created.
-            guard rows?.format != .unreleased else {
-                throw DirectoryFormat.refusal(of: path, because: DirectoryFormat.unreleasedReason)
-            }
+            let rows = await Self.rows(in: path, keys: keys)
             sources.append(await SalvageSource(name: path, rows: rows, disk: ReadOnlyDirectory(path: path + "/chunks")))
         }
         guard sources.contains(where: { $0.rows != nil }) else {
@@ -54,12 +50,17 @@ extension Salvage {
     }
 
     /// Nil if the database cannot be opened.
-    static func rows(in directory: String) async -> OfflineRows? {
+    static func rows(in directory: String, keys: ClusterKeys = ClusterKeys()) async -> OfflineRows? {
         let engine = await WorkerThreads.shared.run {
             try? ReadOnlyEngine(path: directory + "/rows", threads: WorkerThreads.shared)
         }
         guard let engine else { return nil }
-        return await OfflineRows(engine, isDamaged: engine.isDamaged)
+        let migration = try? await Format7Migration(
+            of: engine,
+            created: DirectoryFormat.ofCreation(directory),
+            keys: keys
+        )
+        return await OfflineRows(engine, isDamaged: engine.isDamaged, migration: migration)
     }
 
     /// Whether it has readable metadata or volumes.

@@ -36,7 +36,7 @@ struct Concatenation: Sendable {
         self.client = client
         self.target = target
         self.sources = try await addresses.concurrentMap { address in
-            var request = S3Request("HEAD", address.bucket, address.key)
+            var request = S3Request(.head, address.bucket, address.key)
             request.headers = [JoinHeader.partCuts.field]
             let head = try await Self.send(request, about: address, by: client)
             guard let bytes = head.contentBytes, let etag = head.etag else { throw S3Options.otherServer }
@@ -137,7 +137,7 @@ struct Concatenation: Sendable {
     ///
     /// A HEAD omits the number of tags for a user who may not read them, so they are requested in any case.
     private func tagsOfTarget() async throws -> [HeaderField] {
-        var request = S3Request("GET", self.target.bucket, self.target.key)
+        var request = S3Request(.get, self.target.bucket, self.target.key)
         request.query = [("tagging", "")]
         let tags = try await self.send(request).document().all("TagSet").flatMap(\.children).map { tag in
             [tag["Key"], tag["Value"]].map { PercentEncoding.encode(($0 ?? "").utf8) }.joined(separator: "=")

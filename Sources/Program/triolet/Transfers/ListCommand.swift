@@ -26,7 +26,7 @@ struct ListCommand: AsyncParsableCommand {
     func run() async throws {
         let client = try self.s3.session().client
         guard let text = self.address, text != "s3://" else {
-            let list = try await client.document(for: S3Request("GET", ""))
+            let list = try await client.document(for: S3Request(.get, ""))
             let buckets = list.all("Buckets").flatMap(\.children)
             return try self.print(buckets.map { Entry(name: $0["Name"] ?? "", modified: $0["CreationDate"]) })
         }

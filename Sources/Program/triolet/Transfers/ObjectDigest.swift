@@ -22,7 +22,7 @@ struct ObjectDigest: Sendable {
 
     /// Requests the head of an object; call ``findParts(of:at:)`` before comparing content.
     init(of key: String, from client: TransferClient) async throws {
-        var request = S3Request("HEAD", client.bucket, key)
+        var request = S3Request(.head, client.bucket, key)
         request.headers = [HeaderField("x-amz-checksum-mode", "ENABLED")]
         let head = try await client.send(request)
         guard let bytes = head.contentBytes, let etag = head.etag else {
@@ -99,7 +99,7 @@ struct ObjectDigest: Sendable {
         let sizes: [UInt64]
         do {
             sizes = try await (1...count).concurrentMap { number in
-                var request = S3Request("HEAD", client.bucket, key)
+                var request = S3Request(.head, client.bucket, key)
                 request.query = [("partNumber", "\(number)")]
                 request.headers = [self.condition]
                 return try await client.send(request).contentBytes ?? 0

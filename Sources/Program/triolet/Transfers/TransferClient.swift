@@ -17,18 +17,20 @@ final class TransferClient: Sendable {
     static let partBytes: UInt64 = 16 << 20
 
     /// The pauses before each retry add up to 15.6 s, which outlasts the restart of a node.
-    private static let pauses = [0.1, 0.5, 1, 2, 4, 8].map(Duration.seconds)
+    static let pauses = [0.1, 0.5, 1, 2, 4, 8].map(Duration.seconds)
     /// A listing ends with an error after this many pages in a row without a key.
     private static let emptyPagesMax = 10_000
 
     let bucket: String
     private let session: S3Session
+    private let pauses: [Duration]
     private let permits = AsyncSemaphore(permits: TransferClient.requestsMax)
     /// A refused connection is retried only if the endpoint is known to have worked.
     private let hasConnected: Atomic<Bool>
 
-    init(_ session: S3Session, bucket: String) {
+    init(_ session: S3Session, bucket: String, pauses: [Duration] = TransferClient.pauses) {
         self.session = session
+        self.pauses = pauses
         self.hasConnected = Atomic(session.wasReachable)
         self.bucket = bucket
     }
@@ -50,9 +52,7 @@ final class TransferClient: Sendable {
     /// Whether a request that has failed with this error may succeed later.
     static func isTransient(_ error: any Error) -> Bool {
         switch error {
-        case let failure as S3Failure:
-            [408, 429, 500, 502, 503, 504].contains(failure.status)
-                || ["InternalError", "RequestTimeout", "ServiceUnavailable", "SlowDown"].contains(failure.code)
+        case let failure as S3Failure: failure.isTransient
         case is Failure, is SystemError, is CancellationError: false
         case HTTPFailure.untrusted, HTTPFailure.tooLong: false
         default: true
@@ -64,7 +64,7 @@ final class TransferClient: Sendable {
     /// Its argument is the header by which the server recognizes the retry of a write (docs/reference/retries.md).
     func retrying<Value>(_ attempt: (HeaderField) async throws -> Value) async throws -> Value {
         let invocation = HeaderField("amz-sdk-invocation-id", SecretFile.random(32).text)
-        var pauses = Self.pauses[...]
+        var pauses = self.pauses[...]
         await self.permits.acquire()
         defer { self.permits.release() }
         while true {
@@ -79,7 +79,7 @@ final class TransferClient: Sendable {
                 }
                 self.hasConnected.store(true, ordering: .relaxed)
                 guard Self.isTransient(error), let pause = pauses.popFirst() else { throw error }
-                try await Task.sleep(for: pause)
+                try await Task.sleep(for: max(pause, (error as? S3Failure)?.slowDown ?? .zero))
                 self.session.renew()
             }
         }

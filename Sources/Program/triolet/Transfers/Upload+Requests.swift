@@ -25,7 +25,7 @@ extension Upload {
             if file.bytes > TransferClient.partBytes {
                 try await self.storeInParts(file, as: key, meter: meter)
             } else {
-                var request = S3Request("PUT", self.client.bucket, key)
+                var request = S3Request(.put, self.client.bucket, key)
                 request.headers = self.headers(of: key) + self.conditions
                 _ = try await self.send(0..<file.bytes, of: file, with: request, meter: meter)
             }
@@ -40,7 +40,7 @@ extension Upload {
 
     /// Stores the empty object that stands for an empty folder; it never replaces an object.
     func storeMarker(as key: String) async throws -> TransferItem.Outcome {
-        var request = S3Request("PUT", self.client.bucket, key)
+        var request = S3Request(.put, self.client.bucket, key)
         request.headers = [HeaderField("if-none-match", "*")]
         do {
             guard try await self.client.send(request).etag != nil else { throw S3Options.otherServer }
@@ -116,18 +116,13 @@ extension Upload {
         let response = try await self.client.retrying { invocation in
             let rest = Mutex(range)
             do {
-                return try await self.client.s3.put(
-                    request.key ?? "",
-                    in: request.bucket,
-                    query: request.query,
-                    count: UInt64(range.count),
-                    hash: checksums[0].value,
-                    headers: headers + [invocation]
-                ) {
+                var request = request.with(headers + [invocation])
+                request.body = .content(bytes: UInt64(range.count), sha256: checksums[0].value) {
                     let buffer = try rest.withLock { try file.read(from: &$0) }
                     meter.add(bytes: buffer?.readableBytes ?? 0)
                     return buffer
                 }
+                return try await self.client.s3.send(request)
             } catch {
                 meter.add(bytes: rest.withLock { $0.count } - range.count)
                 throw error

@@ -63,7 +63,7 @@ package final class SimulatedTarget: TargetConnector, TargetStore {
 
     func name(of object: ObjectName) -> RemoteCopyName {
         let id = self.ids.withLock { $0[object.bucket.name] } ?? .unstored
-        guard let name = RemoteCopyName(of: object.key, in: id, at: Self.rules.target) else {
+        guard let name = RemoteCopyName(of: object.key, in: id, named: object.bucket.name, at: Self.rules.target) else {
             preconditionFailure("The target has no prefix.")
         }
         return name

@@ -15,6 +15,7 @@ import Wire
 ///     format   0x0B              | cluster format u8
 ///     shutdown 0x0C              | checkpoint
 ///     written  0x0E              | time u64: the clock at a recent write of a register
+///     migrated 0x0F              | see ``Format7Migration``
 ///
 /// Keys from 0x80 on belong to the chunk store. Format: docs/format/metadata.md, "Node rows".
 enum NodeRow {

@@ -24,11 +24,11 @@ package final class OfflineRows: Sendable {
     private static let pageRows = 128
 
     private let engine: any KeyValueEngine
+    private let migration: Format7Migration?
     private let damage: Atomic<Bool>
-    /// These four are nil if their rows are missing or damaged.
+    /// These three are nil if their rows are missing or damaged.
     package let node: NodeID?
     package let layout: LayoutRecord?
-    package let format: ClusterFormat?
     /// The time of the node's last write, or up to a second earlier.
     package let lastWrite: HybridTime?
     /// Whether ``lastWrite`` is taken from a ballot, and may be too late; releases before 0.4.0 record no time.
@@ -37,8 +37,9 @@ package final class OfflineRows: Sendable {
     /// Whether a row has been skipped so far, because it or its file is damaged.
     package var hasSkippedRows: Bool { self.damage.load(ordering: .relaxed) }
 
-    /// With `isDamaged` the engine has skipped rows when it was opened.
-    package init(_ engine: any KeyValueEngine, isDamaged: Bool = false) async {
+    /// With `isDamaged` the engine has skipped rows when it was opened; `migration` is applied to what is read.
+    package init(_ engine: any KeyValueEngine, isDamaged: Bool = false, migration: Format7Migration? = nil) async {
+        self.migration = migration
         self.damage = Atomic(isDamaged)
         func own<Record: BinaryRecord>(_ key: [UInt8], as _: Record.Type) async -> Record? {
             (try? await engine.get(.node, key)).flatMap { try? Record(sealed: $0, under: key) }
@@ -46,7 +47,6 @@ package final class OfflineRows: Sendable {
         self.engine = engine
         self.node = await own(NodeRow.identity, as: Identity.self)?.node
         self.layout = await own(NodeRow.layout, as: LayoutRecord.self)
-        self.format = await own(NodeRow.format, as: ClusterFormat.self)
         let recorded = await own(NodeRow.lastWrite, as: HybridTime.self)
         let estimated = await own(NodeRow.ceiling, as: PromiseCeiling.self).map {
             HybridTime(microseconds: $0.round - min($0.round, PromiseCeiling.step))
@@ -57,10 +57,11 @@ package final class OfflineRows: Sendable {
 
     /// The row of a register, settled or not; nil if it is absent or damaged.
     package func row(of key: RegisterKey) async -> Row? {
+        let name = (self.migration?.holder(of: key) ?? key).row
         for family in [ColumnFamily.rows, .deleted] {
             do {
-                guard let bytes = try await self.engine.get(family, key.row) else { continue }
-                return await self.row(try? AcceptorRow(sealed: bytes, under: key.row), at: key.row)
+                guard let bytes = try await self.engine.get(family, name) else { continue }
+                return await self.row(try? AcceptorRow(sealed: bytes, under: name), of: key)
             } catch { self.noteDamage() }
         }
         return nil
@@ -82,7 +83,7 @@ package final class OfflineRows: Sendable {
         for (bytes, value) in found {
             let stored = try? AcceptorRow(sealed: value, under: bytes)
             guard let key = try? RegisterKey(row: bytes), stored?.accepted != .zero else { continue }
-            page.rows.append((key, await self.row(stored, at: bytes)))
+            page.rows.append((key, await self.row(stored, of: key)))
         }
         if found.count == limit { page.next = found.last.map { $0.key + [0] } }
         return page
@@ -134,11 +135,13 @@ package final class OfflineRows: Sendable {
     private func noteDamage() { self.damage.store(true, ordering: .relaxed) }
 
     /// Nil if nothing was accepted, or if the row is damaged; then `stored` may be nil.
-    private func row(_ stored: AcceptorRow?, at key: [UInt8]) async -> Row? {
+    private func row(_ stored: AcceptorRow?, of key: RegisterKey) async -> Row? {
         guard stored?.accepted != .zero else { return nil }
-        let row = await self.joined(stored, at: key)
-        if row == nil { self.noteDamage() }
-        return row
+        guard let row = await self.joined(stored, at: key.row) else {
+            self.noteDamage()
+            return nil
+        }
+        return Row(ballot: row.ballot, value: self.migration?.value(row.value, of: key) ?? row.value)
     }
 
     private func joined(_ stored: AcceptorRow?, at key: [UInt8]) async -> Row? {

@@ -1,3 +1,4 @@
+import NIOHTTP1
 import S3Gateway
 import S3Protocol
 import TestSupport

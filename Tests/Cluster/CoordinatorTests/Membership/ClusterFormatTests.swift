@@ -72,19 +72,6 @@ struct ClusterFormatTests {
         }
     }
 
-    @Test("A directory of a development build is refused at the start, and none of its rows changes")
-    func unreleased() throws {
-        try TestCluster.run { cluster in
-            let node = cluster.nodes[0]
-            try await node.storage.raiseClusterFormat(to: .unreleased)
-            await cluster.wait()
-            node.machine.crash()
-            let syncs = node.machine.engine.syncCount
-            let error = await #expect(throws: StorageNodeError.self) { _ = try await cluster.restarted(0) }
-            #expect("\(error as Any)".contains("development build") && node.machine.engine.syncCount == syncs)
-        }
-    }
-
     @Test("A node adopts the format of another member while a third one is down")
     func adoption() throws {
         try TestCluster.run { cluster in

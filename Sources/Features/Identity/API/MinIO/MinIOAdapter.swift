@@ -135,10 +135,10 @@ struct MinIOAdapter: Sendable {
             return Refusal(code: error.code.rawValue, message: error.message, status: error.status)
         case let error as ClusterError: return Self.refusal(of: AdminError(error))
         case let error as AdminError where error.kind == .unknown:
-            let kind = ["Policy", "Group"].first {
-                error.message.hasPrefix("no such \($0.lowercased())")
-            }
-            return Refusal(code: "XMinioAdminNoSuch" + (kind ?? "User"), message: error.message, status: 404)
+            let kind = ["Policy", "Group"].first { error.message.hasPrefix("no such \($0.lowercased())") } ?? "User"
+            // Terraform's provider looks for MinIO's words.
+            let message = "The specified \(kind.lowercased()) does not exist: \(error.message)"
+            return Refusal(code: "XMinioAdminNoSuch" + kind, message: message, status: 404)
         case let error as AdminError where error.kind == .unavailable:
             return Refusal(code: "XMinioServerNotInitialized", message: error.message, status: 503)
         case let error as AdminError:

@@ -7,9 +7,10 @@ import S3Protocol
 struct MinIOAdminRequest: Sendable {
     /// The longest body of a request, in bytes.
     static let bytesMax = 64 << 10
-    static let prefix = "/minio/admin/v3/"
+    /// The paths of madmin-go 3 and 4, whose commands are alike.
+    static let prefixes = ["/minio/admin/v3/", "/minio/admin/v4/"]
 
-    /// The HTTP method and the path after ``prefix``, for example `PUT add-user`.
+    /// The HTTP method and the path after its prefix, for example `PUT add-user`.
     let command: String
     let target: RequestTarget
     let body: [UInt8]
@@ -22,7 +23,7 @@ struct MinIOAdminRequest: Sendable {
 
     static func command(_ method: HTTPMethod, target: RequestTarget) -> String {
         method.rawValue + " "
-            + String(decoding: target.path.dropFirst(Self.prefix.utf8.count).prefix(60), as: UTF8.self)
+            + String(decoding: target.path.dropFirst(Self.prefixes[0].utf8.count).prefix(60), as: UTF8.self)
     }
 }
 
@@ -48,7 +49,7 @@ extension S3Service {
     {
         let command = MinIOAdminRequest.command(request.method, target: request.target)
         guard let handler = adapter, handler.supports(command),
-            request.target.path.starts(with: MinIOAdminRequest.prefix.utf8)
+            MinIOAdminRequest.prefixes.contains(where: { request.target.path.starts(with: $0.utf8) })
         else {
             throw MinIOAdminRequest.refusal(of: command, isTurnedOn: adapter != nil)
         }

@@ -20,9 +20,10 @@ extension MinIOCall {
         .object([:]), .object(["Version": .text(""), "Statement": .null]),
     ]
 
+    /// Terraform's provider compares the whole message.
     private static let absentAccount = MinIOAdapter.Refusal(
         code: "XMinioAdminServiceAccountNotFound",
-        message: "The specified service account is not found.",
+        message: "The specified service account is not found (Specified service account does not exist)",
         status: 404
     )
 

@@ -1,7 +1,5 @@
 import AdminAPI
 package import CommandSupport
-import Cryptography
-import NIOCore
 import S3Client
 import S3Protocol
 
@@ -28,9 +26,8 @@ package struct JobClient {
         let body = XMLWriter.document("Job") { writer in
             for element in elements { writer.element(element.name, element.text) }
         }
-        var request = S3Request("POST", bucket)
-        request.body = ByteBuffer(bytes: body)
-        request.bodyHash = Digest.sha256(of: body)
+        var request = S3Request(.post, bucket)
+        request.body = .document(body)
         request.query = [(Self.subresource, "")]
         let doubt = "; `triolet job list` shows whether the job runs"
         return try Self.job(try await self.s3.document(for: request, about: subject, doubt: doubt))
@@ -42,14 +39,14 @@ package struct JobClient {
         for _ in 0..<100 where job.total.keys == 0 && !job.hasEnded {
             try await Task.sleep(for: .milliseconds(20))
             // An error of this request is ignored: the job is running, so the command must still print its id.
-            guard let node = try? await self.send(S3Request("GET", ""), job: job.id) else { break }
+            guard let node = try? await self.send(S3Request(.get, ""), job: job.id) else { break }
             job = try Self.job(node)
         }
         return job
     }
 
     func jobs() async throws -> [JobStatus] {
-        let list = try await self.send(S3Request("GET", ""), job: "")
+        let list = try await self.send(S3Request(.get, ""), job: "")
         guard list.name == "ListJobsResult" else { throw S3Options.otherServer }
         return try list.children.map(Self.job)
     }
@@ -67,7 +64,7 @@ package struct JobClient {
     }
 
     func cancel(_ id: String) async throws {
-        _ = try await self.send(S3Request("DELETE", ""), job: id)
+        _ = try await self.send(S3Request(.delete, ""), job: id)
     }
 
     /// Shows the progress of a job until it ends, and then its result.
@@ -89,7 +86,7 @@ package struct JobClient {
         var shownWarnings = 0
         while true {
             do {
-                let job = try Self.job(try await self.send(S3Request("GET", ""), job: id))
+                let job = try Self.job(try await self.send(S3Request(.get, ""), job: id))
                 answered = .now
                 for warning in job.warnings.dropFirst(shownWarnings) {
                     line.clear()

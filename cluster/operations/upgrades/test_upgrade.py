@@ -187,7 +187,6 @@ def test_a_directory_of_a_development_build_is_refused_and_left_untouched(fresh_
     for text, message in [
         (None, "before release 0.2.0"),
         ("5", "before release 0.2.0"),
-        ("7", "between 0.2.0 and 0.3.0"),
         ("200", "has format 200"),
         ("?", "damaged"),
     ]:
