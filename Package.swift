@@ -169,7 +169,8 @@ let package = Package(
         .testTarget(
             name: "MetadataStoreTests",
             dependencies: [
-                "MetadataStore", "Register", "Runtime", "SimulatedRuntime", "StoreModel", "TestSupport", "Wire",
+                "Encryption", "MetadataStore", "Register", "Runtime", "SimulatedRuntime", "StoreModel", "TestSupport",
+                "Wire",
             ],
             path: "Tests/Storage/MetadataStoreTests"
         ),

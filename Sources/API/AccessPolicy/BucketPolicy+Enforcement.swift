@@ -13,6 +13,13 @@ extension BucketPolicy {
         }
         return nil
     }
+
+    /// The users that a Deny names by an ARN with an account.
+    package var deniedUsers: [(name: String, account: String)] {
+        self.statements.filter { !$0.isAllowing && !$0.principals.isNegated }.flatMap(\.principals.names).compactMap {
+            if case .user(let name, let account?) = $0 { (name, account) } else { nil }
+        }
+    }
 }
 
 extension StoredPolicy {

@@ -48,21 +48,23 @@ extension Administrator {
     }
 
     /// Applies the identities and webhooks that a tool provides, and withdraws those that it no longer does.
-    func manageSettings(_ document: SettingsDocument, as manager: String) async throws {
+    func manageSettings(_ document: SettingsDocument, as manager: String) async throws -> ManagedReport {
         try document.checkFormat()
         try AdminError.require(KeyRoster.isNewName(manager), "name (valid: 1 to 64 letters, digits and +=,.@_-)")
         guard document.keys.isEmpty, document.buckets.isEmpty, document.quotas.isEmpty, document.remotes == nil,
             document.domains == nil
         else { throw AdminError(.invalid, "a managed file has only identities and webhooks") }
         let entries = ManagedEntries(document.entryNames, of: manager)
+        let imports = try await self.store.accessKeys().imports
+        try entries.checkAreOwn(in: imports)
         for webhook in document.webhooks ?? [] { _ = try await self.features.events.set(webhook) }
         // Webhooks go first, since the change of the identities forgets which entries have vanished.
         let present = try await self.store.servers().webhooks
-        for name in entries.vanished("webhook", from: try await self.store.accessKeys().imports)
-        where present[name] != nil {
+        for name in entries.vanished("webhook", from: imports) where present[name] != nil {
             try await self.features.events.deleteWebhook(name)
         }
         try await self.features.identity.set(document.identities ?? IdentityDocument(), managedBy: entries)
+        return ManagedReport(withdrawn: entries.vanished(from: imports))
     }
 
     /// Validates keys and buckets before it changes anything.

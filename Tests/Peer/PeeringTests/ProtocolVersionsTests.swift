@@ -37,6 +37,17 @@ struct ProtocolVersionsTests {
         await pair.shutdown()
     }
 
+    @Test("A node that was migrated from format 7 talks to no older release")
+    func migrated() async throws {
+        let pair = try await PeerPair(
+            self.handler,
+            server: { $0.refuseOlderReleases() },
+            client: { $0.versions = ProtocolVersions(4...5) }
+        )
+        await #expect(throws: NetworkError.unreachable) { try await pair.call(message("x")) }
+        await pair.shutdown()
+    }
+
     @Test("Without a common version the listener refuses the connection and logs both ranges")
     func noCommonVersion() async throws {
         let pair = try await PeerPair(self.handler, client: { $0.versions = ProtocolVersions(7...9) })

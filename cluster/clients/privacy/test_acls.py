@@ -134,6 +134,17 @@ def test_a_restriction_that_never_binds_is_refused_in_every_policy(node, s3, buc
     assert code(s3.put_bucket_policy, Bucket=bucket, Policy=policy(of_bucket)) == "MalformedPolicy"
 
 
+def test_a_deny_that_names_a_user_with_the_wrong_account_is_refused(node, s3, bucket):
+    user = Key.create(node)
+    for arn, expected in [
+        (user.sts.get_caller_identity()["Arn"], None),
+        (f"arn:aws:iam:::user/{user.name}", None),
+        (f"arn:aws:iam::123456789012:user/{user.name}", "MalformedPolicy"),
+    ]:
+        statement = deny("s3:GetObject", f"{bucket}/*", Principal={"AWS": arn})
+        assert code(s3.put_bucket_policy, Bucket=bucket, Policy=policy(statement)) == expected
+
+
 def test_such_a_policy_of_an_older_release_stays_in_force_and_is_named(node, s3, bucket):
     stored = {"name": unique("void"), "document": policy(allow("s3:GetObject"), VOID["no MFA"])}
     document = {"format": 2, "keys": [], "buckets": [], "quotas": [], "identities": {"policies": [stored]}}

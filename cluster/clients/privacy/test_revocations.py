@@ -110,10 +110,10 @@ def test_what_leaves_a_managed_file_loses_its_access(node, s3, bucket, tmp_path)
         "roles": [{"name": name, "issuer": name, "audience": "a", "claims": ["sub=a"], "policies": ["readwrite"]}],
     }
 
-    def provide(**entries):
+    def provide(manager=name, check=True, **entries):
         file = tmp_path / "managed.json"
         file.write_text(json.dumps({"format": 2, "keys": [], "buckets": [], "quotas": []} | entries))
-        node.command("settings", "import", str(file), "--managed-as", name)
+        return node.command("settings", "import", str(file), "--managed-as", manager, check=check)
 
     def access():
         role = code(Key.root(node).sts.assume_role, RoleArn=role_arn(name), RoleSessionName="test") is None
@@ -124,8 +124,9 @@ def test_what_leaves_a_managed_file_loses_its_access(node, s3, bucket, tmp_path)
     provide(identities=identities, webhooks=webhooks)
     node.command("policy", "attach", name, "readonly", "--user", outsider.name)
     assert access() == [True] * 4 and reads(outsider, bucket)
-    for _ in range(2):
-        provide()
+    assert f"is managed as {name}" in provide("other", check=False, identities=identities).stderr
+    for withdrawals in 6, 0:
+        assert provide().stdout.count("withdrawn: ") == withdrawals
         assert access() == [False] * 4 and not reads(outsider, bucket)
         assert code(outsider.s3.get_object, Bucket=bucket, Key="secret") == DENIED
     provide(identities=identities, webhooks=webhooks)

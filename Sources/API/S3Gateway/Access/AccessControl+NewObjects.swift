@@ -128,6 +128,22 @@ extension AccessControl {
         }
     }
 
+    /// Refuses a Deny that names an existing user with the wrong account, and so would not bind that user.
+    func checkAccounts(of denied: [(name: String, account: String)]) async throws(S3Error) {
+        guard !denied.isEmpty else { return }
+        let users = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
+            try await self.credentials.latestUsers()
+        }
+        let accounts = Dictionary(grouping: users.byID.values) { ExactText($0.displayName) }
+        for (name, account) in denied
+        where accounts[ExactText(name)]?.contains(where: { $0.account == account }) == false {
+            throw S3Error(
+                .malformedPolicy,
+                "Invalid principal in policy: the user \(name) has another account (leave it out: arn:aws:iam:::user/NAME)"
+            )
+        }
+    }
+
     private static func grantee(_ name: AccessHeaders.Named.Name, users: UserDirectory) throws(S3Error) -> Grantee {
         switch name {
         case .id(let id):

@@ -29,7 +29,7 @@ package struct BucketDocumentType: Sendable {
     /// Validates the body of a put to a bucket, and returns the form to be stored.
     package let parse: @Sendable (_ body: [UInt8], _ headers: [HeaderField], BucketSummary) throws(S3Error) -> [UInt8]
     /// Refuses the stored form of a new document that this gateway could not enforce.
-    var check: @Sendable ([UInt8], BucketSummary, S3Settings) throws(S3Error) -> Void = { _, _, _ in }
+    var check: @Sendable ([UInt8], BucketSummary, S3Service) async throws(S3Error) -> Void = { _, _, _ in }
     /// The response to a get, from the stored form; nil if the document is equivalent to none.
     var response: @Sendable ([UInt8]) -> GatewayResponse? = { .xml($0) }
     /// The response to a put, from the stored form.
@@ -50,7 +50,7 @@ package struct BucketDocumentType: Sendable {
             let body = try await request.wholeBody(bytesMax: self.bytesMax)
             let bucket = try await gateway.buckets.bucket(request)
             let stored = try self.parse(body, request.headers, bucket)
-            if stored != bucket.settings[self.kind] { try self.check(stored, bucket, gateway.settings) }
+            if stored != bucket.settings[self.kind] { try await self.check(stored, bucket, gateway) }
             guard stored.count <= Limit.bucketDocumentBytes else {
                 throw .tooLong(bytesMax: Limit.bucketDocumentBytes)
             }
@@ -150,9 +150,12 @@ extension BucketDocumentType {
             }
             return body
         },
-        check: { stored, bucket, settings throws(S3Error) in
+        check: { stored, bucket, gateway throws(S3Error) in
             let policy = BucketPolicy(stored: stored, bucket: bucket.name.text)
-            if let reason = policy.voidRestriction(hasTLS: settings.hasTLS) { throw S3Error(.malformedPolicy, reason) }
+            if let reason = policy.voidRestriction(hasTLS: gateway.settings.hasTLS) {
+                throw S3Error(.malformedPolicy, reason)
+            }
+            try await gateway.accessControl.checkAccounts(of: policy.deniedUsers)
         },
         response: { stored in
             .whole(

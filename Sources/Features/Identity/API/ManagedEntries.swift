@@ -1,4 +1,5 @@
 import AccessPolicy
+package import AdminAPI
 import AdminCore
 package import StoreModel
 
@@ -10,20 +11,34 @@ package struct ManagedEntries: Sendable {
     /// Marks an entry that its withdrawal has disabled, so that its return enables it.
     private static let withdrawn = "withdrawn/"
 
+    private static let sourcePrefix = "file:"
+
     private let source: String
     private let names: Set<String>
 
     /// `names` are all entries that the manager provides now.
     package init(_ names: [String], of manager: String) {
-        self.source = "file:" + manager
+        self.source = Self.sourcePrefix + manager
         self.names = Set(names)
     }
 
-    /// The names of the entries of a kind that the manager provided last time, and now lacks.
-    package func vanished(_ kind: String, from imports: [String: ImportedNames]) -> [String] {
-        (imports[self.source]?.names ?? []).filter { $0.hasPrefix(kind + "/") && !self.names.contains($0) }.map {
-            String($0.dropFirst(kind.count + 1))
+    /// Refuses an entry that another manager provides, since each would undo what the other does.
+    package func checkAreOwn(in imports: [String: ImportedNames]) throws(AdminError) {
+        for (source, other) in imports.sortedByName where source.hasPrefix(Self.sourcePrefix) && source != self.source {
+            guard let name = other.names.first(where: self.names.contains) else { continue }
+            let manager = source.dropFirst(Self.sourcePrefix.count)
+            throw AdminError(.conflict, "\(name) is managed as \(manager): remove it from that file first")
         }
+    }
+
+    /// The entries that the manager provided last time, and now lacks.
+    package func vanished(from imports: [String: ImportedNames]) -> [String] {
+        (imports[self.source]?.names ?? []).filter { !$0.hasPrefix(Self.withdrawn) && !self.names.contains($0) }
+    }
+
+    /// The names of the vanished entries of a kind.
+    package func vanished(_ kind: String, from imports: [String: ImportedNames]) -> [String] {
+        self.vanished(from: imports).filter { $0.hasPrefix(kind + "/") }.map { String($0.dropFirst(kind.count + 1)) }
     }
 
     /// Withdraws what has vanished and enables what has returned, after the editor has applied `document`.

@@ -141,17 +141,19 @@ extension Endpoints {
         return EmptyBody()
     }
 
-    package static let manageSettings = Endpoint<SettingsDocument, EmptyBody>(
+    package static let manageSettings = Endpoint<SettingsDocument, ManagedReport>(
         .PUT, "/v1/settings/managed/{manager}", access: .token,
-        .init(
-            "manageSettings", "Set the identities and webhooks of a tool, and withdraw its former ones.",
-            statuses: [.noContent]
-        ),
+        .init("manageSettings", "Set the identities and webhooks of a tool, and withdraw its former ones."),
         bodyBytesMax: 4 * Limit.identityBytes
     ) { admin, call in
         try await admin.manageSettings(call.body, as: call.names[0])
-        return EmptyBody()
     }
+}
+
+/// The response of `PUT /v1/settings/managed/{manager}`.
+package struct ManagedReport: Sendable, Codable {
+    /// The entries that have lost their access, such as `user/alice`.
+    package var withdrawn: [String]
 }
 
 extension GrantPermissions {

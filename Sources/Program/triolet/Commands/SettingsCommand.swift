@@ -62,6 +62,11 @@ struct SettingsCommand: AsyncParsableCommand {
             var imported: String?
         }
 
+        private struct ManagedResult: Encodable {
+            let imported: String
+            let withdrawn: [String]
+        }
+
         func validate() throws {
             guard self.managedAs == nil || self.entry.isEmpty && !self.dryRun else {
                 throw ValidationError("--managed-as goes with neither --entry nor --dry-run")
@@ -71,8 +76,12 @@ struct SettingsCommand: AsyncParsableCommand {
         func run() async throws {
             var document = try SettingsDocument(path: self.file)
             if let manager = self.managedAs {
-                try await self.port.send(document, to: Endpoints.manageSettings, of: manager)
-                return try self.port.print(["imported": "\(document)"], ["imported \(document)"])
+                let withdrawn = try await self.port.send(document, to: Endpoints.manageSettings, of: manager)
+                    .response.withdrawn
+                return try self.port.print(
+                    ManagedResult(imported: "\(document)", withdrawn: withdrawn),
+                    ["imported \(document)"] + withdrawn.map { "withdrawn: \(Terminal.printable($0))" }
+                )
             }
             document.entries = self.entry.isEmpty ? nil : self.entry
             let present: SettingsDocument = try await self.port.call(Endpoints.exportSettings)

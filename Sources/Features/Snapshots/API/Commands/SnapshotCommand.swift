@@ -213,7 +213,7 @@ extension AdminOption {
                 job.failure ?? (job.failedKeys > 0 ? "\(job.failedKeys) keys have failed" : "the job was cancelled")
             let state =
                 job.operation == "fork"
-                ? "is an incomplete fork, and is removed" : "is partly rolled back: repeat the command"
+                ? "is an incomplete fork, and is removed" : "is partly rolled back: mend the causes, and repeat it"
             throw Failure("\(cause) (\(bucket) \(state))")
         }
     }
