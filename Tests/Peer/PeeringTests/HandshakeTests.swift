@@ -22,7 +22,8 @@ struct HandshakeTests {
             role: role,
             own: role == .dialer ? Self.dialer : Self.listener,
             key: secret.handshakeKey(cluster: cluster),
-            nonce: nonce.map { UInt8($0) }
+            nonce: nonce.map { UInt8($0) },
+            versions: ProtocolVersions(4...5)
         )
     }
 

@@ -188,7 +188,8 @@ struct ConfigurationTests {
             "unknown environment variable TRIOLET_PEER_SECRT (did you mean TRIOLET_PEER_SECRET?)",
             "unknown setting node.nam in \(file), line 1 (did you mean node.name?)",
             "invalid value of s3.connections in \(file), line 2 (expected a single value)",
-            "invalid s3.listen in \(file), line 2: \"nope\" (expected host:port, for example 127.0.0.1:7330 or [::1]:7330)",
+            "invalid s3.listen in \(file), line 2: \"nope\" "
+                + "(expected host:port, for example 127.0.0.1:7330 or [::1]:7330)",
             "invalid node.capacity in \(file), line 1: \"5XB\" (expected 64MiB to 1024PiB, for example 1.5TB)",
             "invalid --log-level: \"loud\"" + " (expected trace, debug, info, warning, error, critical)",
         ]

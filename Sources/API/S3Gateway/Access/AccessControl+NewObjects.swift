@@ -139,7 +139,8 @@ extension AccessControl {
         where accounts[ExactText(name)]?.contains(where: { $0.account == account }) == false {
             throw S3Error(
                 .malformedPolicy,
-                "Invalid principal in policy: the user \(name) has another account (leave it out: arn:aws:iam:::user/NAME)"
+                "Invalid principal in policy: the user \(name) has another account "
+                    + "(leave it out: arn:aws:iam:::user/NAME)"
             )
         }
     }
