@@ -89,7 +89,7 @@ package struct AdminRequest: Sendable {
     /// Throws for a parameter of the query that the operation does not have, or that is repeated.
     func checkQuery(among known: [OperationDescription.Parameter]) throws(AdminError) {
         var unused = known.map(\.name)
-        for item in self.target.query {
+        for item in self.target.query where !(item.name.contains(":") && known.contains(where: \.isExample)) {
             guard let index = unused.firstIndex(of: item.name) else {
                 // The name is not shown: it may be a token in the wrong place.
                 let valid = known.isEmpty ? "none" : known.map(\.name).joined(separator: ", ")

@@ -149,4 +149,5 @@ def test_033_target_key_of_1024_bytes_at_most(world, letter):
     longest = letter * (1024 // len(letter.encode()))
     world.copy(longest).copied()
     assert world.bytes_of(world.D, longest) == CONTENT
-    world.copy(longest + "x").fails(400, "KeyTooLongError", "Your key is too long", Size="1025", MaxSizeAllowed="1024")
+    message = "Your key is too long (at most 1024 bytes)"
+    world.copy(longest + "x").fails(400, "KeyTooLongError", message, Size="1025", MaxSizeAllowed="1024")

@@ -73,7 +73,7 @@ def test_a_disk_that_is_mounted_late_has_its_content(tmp_path, wait):
         cluster.serve(1)
 
         def has_logged(text):
-            return any(line["message"].startswith(text) for line in cluster.log(1))
+            return any(line["msg"].startswith(text) for line in cluster.log(1))
 
         wait_until(
             lambda: has_logged("disk missing" if wait == "0s" else "waiting for disks"), "the disk is not missed"

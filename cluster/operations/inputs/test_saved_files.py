@@ -118,8 +118,9 @@ MINIO_KMS_SECRET_KEY_FILE={save("key", key)}
     assert "valid configuration" in triolet("config", "check", "server", "data", MINIO_CONFIG_ENV_FILE=file)
     with node("server", "data", MINIO_CONFIG_ENV_FILE=file) as (port, _):
         client(f"http://127.0.0.1:{port}", "admin").list_buckets()
-    save("data/root_key", f"generated\n{SECRET}\n")
-    with node("serve", "--node-data", "data") as (port, _):
+    os.mkdir("other")
+    save("other/root_key", f"generated\n{SECRET}\n")
+    with node("serve", "--node-data", "other") as (port, _):
         client(f"http://127.0.0.1:{port}", "generated").list_buckets()
 
 

@@ -10,11 +10,14 @@ package struct OperationDescription: Sendable {
         let name: String
         let text: String
         let isRequired: Bool
+        /// Whether it is an example for all names with a colon, such as the condition keys of policies.
+        let isExample: Bool
 
-        package init(_ name: String, _ text: String, isRequired: Bool = false) {
+        package init(_ name: String, _ text: String, isRequired: Bool = false, isExample: Bool = false) {
             self.name = name
             self.text = text
             self.isRequired = isRequired
+            self.isExample = isExample
         }
     }
 

@@ -63,6 +63,7 @@ extension IdentityFeature {
                 .init("action", "An action, such as s3:GetObject.", isRequired: true),
                 .init("bucket", "The bucket.", isRequired: true),
                 .init("key", "The key of the object, or the prefix of a list."),
+                .init("aws:SourceIp", "The value of this or any other condition key.", isExample: true),
             ]
         )
     ) { feature, call in try await feature.explain(call.query) }

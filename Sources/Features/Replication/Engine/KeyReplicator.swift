@@ -25,7 +25,6 @@ final class KeyReplicator {
     private let name: ObjectName
     private let link: TargetLink
     private var failures = 0
-    private var slowDowns = SlowDownPauses()
     private var lastSent: VersionID?
     /// The replication step that is being executed.
     private var attempt: ReplicationStep?
@@ -99,7 +98,6 @@ final class KeyReplicator {
             do {
                 if try await self.confirmationStep(toward: snapshot) { return }
             } catch let error as RemoteError {
-                if await self.slowsDown(after: error) { continue }
                 self.failures += 1
                 guard [.sourceUnavailable, .targetChanged].contains(error.problem), self.failures < Self.attemptsMax
                 else {
@@ -107,7 +105,7 @@ final class KeyReplicator {
                     throw RemoteError(error.problem, "the key \(key) cannot be sent: \(error)")
                 }
                 try await self.link.store(after: self.link.time.now)
-                await self.link.time.sleep(for: self.link.interval * (self.failures - 1))
+                await self.pause(after: error)
             }
         }
     }
@@ -317,10 +315,9 @@ final class KeyReplicator {
         // which this write was sent, the refusal says nothing about the key. So the key stays pending, with no failure
         // recorded and no immediate retry.
         if let epoch = self.epoch, profile.points?.target?.epoch != epoch { return false }
-        if await self.slowsDown(after: error) { return true }
         self.failures += 1
         if [.sourceUnavailable, .targetChanged].contains(error.problem), self.failures < Self.attemptsMax {
-            await self.link.time.sleep(for: self.link.interval * (self.failures - 1))
+            await self.pause(after: error)
             return true
         }
         let record = try await self.metadata.record(try await self.location())
@@ -341,11 +338,9 @@ final class KeyReplicator {
         return false
     }
 
-    /// Waits if the target asks for fewer requests; returns false if `error` counts as a failure of the key.
-    private func slowsDown(after error: RemoteError) async -> Bool {
-        guard let pause = self.slowDowns.next(after: error) else { return false }
-        await self.link.time.sleep(for: pause)
-        return true
+    /// Waits before the next attempt, at least as long as the target asks.
+    private func pause(after error: RemoteError) async {
+        await self.link.time.sleep(for: max(self.link.interval * (self.failures - 1), error.slowDown ?? .zero))
     }
 
     private func find(in store: any TargetStore) async throws -> TargetObject {
