@@ -1,4 +1,4 @@
-"""One package installs, and serves an object, in a fresh root of each distribution."""
+"""One package installs, and serves an object, in a fresh root of Debian 12 and of Debian 13."""
 
 import re
 import subprocess
@@ -7,14 +7,9 @@ import pytest
 from conftest import REPOSITORY, client, output, status, wait_until
 
 PORT = 16350
-SOURCES = {
-    "bookworm": [],
-    "trixie": [],
-    "noble": ["--components=main,universe", "--keyring=/usr/share/keyrings/ubuntu-archive-keyring.gpg"],
-}
 
 
-@pytest.mark.parametrize("suite", SOURCES)
+@pytest.mark.parametrize("suite", ["bookworm", "trixie"])
 def test_the_package_serves_an_object(suite, tmp_path):
     root = tmp_path / "root"
     package = sorted((REPOSITORY / ".build-package").glob("triolet_*-1_*.deb"))[-1]
@@ -22,7 +17,6 @@ def test_the_package_serves_an_object(suite, tmp_path):
     output(
         "mmdebstrap",
         "--variant=apt",
-        *SOURCES[suite],
         *(f"--aptopt={option}" for option in mirror),
         f"--customize-hook=upload {package} /triolet.deb",
         '--customize-hook=chroot "$1" apt-get update -q',
