@@ -36,7 +36,7 @@ def test_the_package_serves_an_object(suite, tmp_path):
     with subprocess.Popen(sandbox + node, env=variables) as process:
         try:
             wait_until(lambda: status(f"http://127.0.0.1:{PORT + 1}/health/ready") == 200, "the node")
-            keys = dict(re.findall(r"export (\w+)=(\S+)", output("chroot", root, "triolet", "env", env=variables)))
+            keys = dict(re.findall(r"export (\w+)=(\S+)", output(*sandbox, "chroot", root, "triolet", "env")))
             s3, body = client(PORT, keys["AWS_ACCESS_KEY_ID"], keys["AWS_SECRET_ACCESS_KEY"]), b"photo" * 100_000
             s3.create_bucket(Bucket="photos")
             s3.put_object(Bucket="photos", Key="cat", Body=body)
