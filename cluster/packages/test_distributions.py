@@ -32,7 +32,8 @@ def test_the_package_serves_an_object(suite, tmp_path):
         "PATH": "/usr/sbin:/usr/bin",
     }
     node = ["chroot", "--userspec=triolet", root, "triolet", "serve", "--config", "/etc/triolet/triolet.yaml"]
-    sandbox = ["unshare", "--pid", "--kill-child", f"--mount-proc={root}/proc"]
+    # A change of the user would cancel `--kill-child`, so `timeout` stays the first process.
+    sandbox = ["unshare", "--pid", "--kill-child", f"--mount-proc={root}/proc", "timeout", "300"]
     with subprocess.Popen(sandbox + node, env=variables) as process:
         try:
             wait_until(lambda: status(f"http://127.0.0.1:{PORT + 1}/health/ready") == 200, "the node")
