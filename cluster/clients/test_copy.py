@@ -160,6 +160,7 @@ def test_independent_copy_moves_each_chunk_once(fresh_cluster):
     assert digest(answer["Body"].read()) == digest(data), "an independent copy survives its source"
 
 
+@pytest.mark.slow
 def test_256_clients_copy_one_object_through_all_nodes_and_leave_nothing(tmp_path):
     """cluster/bench/many-copies is the long form."""
     # A manifest has room for 60 such keys, so 2,500 copies need a second level of children.

@@ -114,6 +114,7 @@ def test_boto3_copies_any_source_by_reference(quiet, name, part, compressible):
     assert sha256(quiet, 1, name, "copy") == sha256(quiet, 3, name, "object")
 
 
+@pytest.mark.slow
 def test_the_300th_copy_is_still_by_reference(quiet, source):
     s3 = quiet.s3(1)
     s3.create_bucket(Bucket="ranges-many")

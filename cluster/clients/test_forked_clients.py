@@ -31,6 +31,7 @@ os._exit(0)
 """
 
 
+@pytest.mark.slow
 def test_a_forking_pool_of_pyarrow_moves_200_files_over_four_keys(cluster):
     cluster.s3(1).create_bucket(Bucket="forked")
     environment = cluster.variables() | cluster.keys() | {"AWS_EC2_METADATA_DISABLED": "true"}

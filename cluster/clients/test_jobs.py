@@ -246,7 +246,10 @@ def test_a_move_loses_no_write_to_its_source(cluster, bucket):
     assert {key: client.get(bucket, f"{'a' if key in left else 'b'}/{key}") for key in keys} == last
 
 
-@pytest.mark.parametrize("count, large", [(10_000, 1_000), pytest.param(100_000, 50_000, marks=pytest.mark.soak)])
+@pytest.mark.parametrize(
+    "count, large",
+    [pytest.param(10_000, 1_000, marks=pytest.mark.slow), pytest.param(100_000, 50_000, marks=pytest.mark.soak)],
+)
 def test_a_copy_is_exact_although_another_node_and_then_its_own_are_killed(fresh_cluster, count, large):
     cluster, s3 = fresh_cluster, fresh_cluster.s3(2)
     fill(cluster, "source", f"put:1KiB:64:{count - large}")
@@ -269,6 +272,7 @@ def test_a_copy_is_exact_although_another_node_and_then_its_own_are_killed(fresh
         assert client.get("target", key) == client.get("source", key)
 
 
+@pytest.mark.slow
 def test_a_job_stops_at_a_quota_at_a_cancellation_and_with_its_key(fresh_cluster):
     cluster, ada = fresh_cluster, Commands(fresh_cluster, user="ada")
     s3 = cluster.s3(1, 1, ada.keys["AWS_ACCESS_KEY_ID"], ada.keys["AWS_SECRET_ACCESS_KEY"])

@@ -113,6 +113,7 @@ def is_live(row):
     return any(row[SEAL + 16 : SEAL + 32]) and not row[SEAL + 33] & 1
 
 
+@pytest.mark.slow
 def test_versions_are_listed_read_and_deleted(versioned):
     s3, compared = client(versioned), min(1000, COUNT // 10)
     ids = [s3.put(BUCKET, "key", body(number)) for number in range(COUNT - compared)]

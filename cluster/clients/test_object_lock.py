@@ -253,6 +253,7 @@ def test_a_stranger_is_refused_before_the_body_arrives(cluster, bucket, subresou
         assert connection.recv(12) == b"HTTP/1.1 403"
 
 
+@pytest.mark.slow
 def test_the_tutorial_restores_a_backup_after_an_attack_with_the_root_key(cluster, tmp_path):
     def run(script, check=True, **more):
         variables = cluster.keys() | {

@@ -278,6 +278,7 @@ def test_a_schedule_creates_snapshots_and_deletes_only_its_own(cluster, bucket):
     assert names(cluster, bucket)[0] == "by-hand"
 
 
+@pytest.mark.slow
 def test_snapshots_during_a_backup_of_restic_pass_its_check(cluster, bucket, shell, tmp_path):
     for number in range(12):
         (tmp_path / f"file{number}").write_bytes(content(number, 2 << 20))

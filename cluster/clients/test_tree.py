@@ -3,6 +3,7 @@
 import random
 import subprocess
 
+import pytest
 from lib.cluster import content
 from lib.drivers import AwsCli
 
@@ -19,6 +20,7 @@ def make_tree(root):
         (folder / f"{name}-{number}").write_bytes(content(number, size))
 
 
+@pytest.mark.slow
 def test_sync_up_across_and_back(fresh_cluster, tmp_path):
     cluster = fresh_cluster
     make_tree(tmp_path / "tree")

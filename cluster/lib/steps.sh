@@ -110,6 +110,12 @@ pytest() {
     $venv/bin/pytest "$@"
 }
 
+# Runs the tests of clients and operations that the arguments of pytest select.
+# Tests also wait, so it takes four files at once to keep two cores busy.
+test_clients() {
+    pytest -q -n 4 --dist loadfile --no-loadscope-reorder "${hang_limit[@]}" "$@" cluster/clients cluster/operations
+}
+
 # Runs the program named by `simulator` as one test. For `in_parallel` the variable must be exported.
 simulate() {
     check "triolet-sim $*" "$simulator" "$@"

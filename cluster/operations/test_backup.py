@@ -385,6 +385,7 @@ def run_block(name, cluster, node, backup, suffix=""):
     return shell.returncode, "".join(lines)
 
 
+@pytest.mark.slow
 def test_the_commands_of_the_page_restore_coded_encrypted_objects_that_changed_meanwhile(tmp_path):
     settings = QUICK | {
         "TRIOLET_ENCRYPTION_KEY_FILE": new_key(tmp_path / "keys"),

@@ -99,6 +99,7 @@ def test_coded_objects_take_half_the_space_and_are_read_with_each_node_down(code
         start_again(coded, node)
 
 
+@pytest.mark.slow
 def test_copies_of_aws_cli_stay_free_between_both_forms(coded, large):
     s3 = coded.s3(1)
     s3.create_bucket(Bucket="plain")

@@ -152,6 +152,7 @@ def test_a_slow_download_outlasts_its_object_and_then_frees_it(tmp_path):
         wait_until(lambda: cluster.total("triolet_chunks_stored") == 0, "the object is freed after its download")
 
 
+@pytest.mark.slow
 def test_slow_downloads_keep_no_more_than_the_quota(tmp_path):
     for cluster in started(tmp_path, environment=QUICK | {"TRIOLET_TUNING_RELEASE_GRACE": "4s"}):
         s3 = cluster.s3(1)

@@ -107,6 +107,7 @@ def test_a_request_that_a_proxy_has_got_in_plain_text_is_not_secure(secure):
         assert connection.getresponse().status == status
 
 
+@pytest.mark.slow
 def test_aws_cli_copies_moves_and_syncs_over_tls(secure, tmp_path):
     aws = shutil.which("aws", path=os.path.dirname(os.sys.executable)) or shutil.which("aws")
     environment = {"PATH": os.environ["PATH"], "HOME": str(tmp_path)} | secure.keys()

@@ -60,6 +60,7 @@ def test_events_are_amazons_signed_and_in_order(feed, tmp_path):
     assert record["requestParameters"]["sourceIPAddress"] == "127.0.0.1"
 
 
+@pytest.mark.slow
 def test_each_version_of_a_batch_and_of_an_expiry_has_its_event(feed):
     """The batch has more versions of one key than an outbox takes, and most of them are archived."""
     feed.s3.put_bucket_versioning(Bucket=feed.bucket, VersioningConfiguration={"Status": "Enabled"})

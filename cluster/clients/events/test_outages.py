@@ -30,7 +30,7 @@ def test_only_2xx_confirms_an_event(feed):
     wait_until(lambda: count("events_delivered") >= 4, "a long body makes a success a failure")
 
 
-@pytest.mark.parametrize("answer", ["503", "hang"])
+@pytest.mark.parametrize("answer", ["503", pytest.param("hang", marks=pytest.mark.slow)])
 def test_a_dead_receiver_blocks_neither_a_busy_key_nor_another_receiver(feed, tmp_path, answer):
     feed.receiver.start(answer)
     with Receiver(tmp_path) as healthy:

@@ -42,6 +42,7 @@ def node(tmp_path_factory):
             yield node
 
 
+@pytest.mark.slow
 def test_an_upload_goes_on_under_a_new_key(node, tmp_path):
     def keys(client):
         return [line["access_key"] for line in node.log(1) if line.get("key") == client and line.get("code") == 200]

@@ -216,7 +216,7 @@ def cut(sites, folder, number, has_points):
         return dict(zip(PROGRAMS, pool.map(fail_over, PROGRAMS), strict=True))
 
 
-@pytest.mark.parametrize("cuts", [8, pytest.param(200, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("cuts", [pytest.param(8, marks=pytest.mark.slow), pytest.param(200, marks=pytest.mark.soak)])
 def test_every_program_is_usable_after_a_promotion(sites, tmp_path, cuts):
     results = [cut(sites, tmp_path, number, has_points=True) for number in range(cuts // len(PROGRAMS))]
     for kind in PROGRAMS:
@@ -225,7 +225,7 @@ def test_every_program_is_usable_after_a_promotion(sites, tmp_path, cuts):
     assert any(pieces > 1 for result in results for pieces in result.values()), "no point was taken under load"
 
 
-@pytest.mark.parametrize("cuts", [0, pytest.param(40, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("cuts", [pytest.param(0, marks=pytest.mark.slow), pytest.param(40, marks=pytest.mark.soak)])
 def test_without_points_the_same_cuts_find_bad_states(sites, tmp_path, cuts):
     """It goes on until it has found one."""
     bad = Counter()

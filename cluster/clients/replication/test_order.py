@@ -73,6 +73,7 @@ def test_a_write_that_is_never_sent_passes_its_hold_on(pair, second, removal):
     assert "dump3" in pair.keys(pair.there)
 
 
+@pytest.mark.slow
 def test_hot_keys_and_short_lived_objects_hold_no_deletion_for_ever(pair):
     pair.start("--deletions")
     pair.put("old")

@@ -310,7 +310,9 @@ def test_copies_and_moves_send_no_content(pair):
     assert pair.keys(pair.there) == ["b", "c"] and pair.link.bytes - before < MIB // 4
 
 
-@pytest.mark.parametrize("objects", [100, 1_000, pytest.param(100_000, marks=pytest.mark.soak)])
+@pytest.mark.parametrize(
+    "objects", [100, pytest.param(1_000, marks=pytest.mark.slow), pytest.param(100_000, marks=pytest.mark.soak)]
+)
 def test_the_requests_of_a_point_follow_the_changes_and_not_the_size(pair, objects):
     def fill(first):
         with contextlib.closing(FastClient(pair.cluster.host(1), variables)) as writer:

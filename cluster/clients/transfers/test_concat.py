@@ -79,6 +79,7 @@ def test_a_join_and_an_append_drop_the_digests_of_the_old_bytes(triolet, s3, buc
         assert s3.head_object(Bucket=bucket, Key=key)["Metadata"] == {"s3cmd-attrs": "gid:1/mode:2", "mtime": "3"}
 
 
+@pytest.mark.slow
 def test_a_source_of_more_pieces_than_one_part_holds_is_shared(cluster, triolet, s3, bucket, proxy):
     piece = content(1, 70_000)
     [source] = put(s3, bucket, piece=piece)

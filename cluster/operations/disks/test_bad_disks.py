@@ -176,6 +176,7 @@ def has_time_left(cluster, kind):
     return any(task.get("seconds_left") and task.get("bytes_per_second") for task in tasks)
 
 
+@pytest.mark.slow
 def test_a_drain_shows_its_time_left_and_goes_on_after_a_kill(cluster):
     put(cluster, range(48), 4 * MIB)
     wait_until(lambda: cluster.may_stop(3), "all copies are stored")
@@ -200,6 +201,7 @@ def test_a_sector_that_fails_slowly_stops_neither_a_scrub_nor_a_drain(cluster):
     check(cluster, range(24))
 
 
+@pytest.mark.slow
 def test_a_rebuild_is_counted_before_its_end_and_shows_its_time_left(cluster):
     put(cluster, range(240))
     wait_until(lambda: cluster.may_stop(3), "all copies are stored")

@@ -10,6 +10,7 @@ import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import ClusterSupport
@@ -54,7 +55,7 @@ struct RebuildTests {
         cluster.nodes[index].storage.chunkStatistics.chunks
     }
 
-    @Test("A round that finds nothing sends at most 10 messages for 1,000 chunks", arguments: [3, 5])
+    @Test("A round that finds nothing sends at most 10 messages for 1,000 chunks", .slow, arguments: [3, 5])
     func quietRound(nodes: Int) throws {
         try TestCluster.run(nodes, disks: 2) { cluster in
             for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
@@ -75,6 +76,7 @@ struct RebuildTests {
 
     @Test(
         "After a crash or an interruption the expected bytes of a rebuild are those that are left",
+        .slow,
         arguments: [true, false]
     )
     func expectedBytes(isCrash: Bool) throws {
