@@ -11,6 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import other_stores
 import systems
 
 FOLDER = systems.REPOSITORY / ".build-clients" / "files"
@@ -136,7 +137,7 @@ def large(store, kind, turn):
 def tree(store, turn):
     """Uploads a tree of small files, copies it on the server, and downloads the copy."""
     copy = [
-        systems.from_pypi("s5cmd", "s5cmd"),
+        other_stores.from_pypi("s5cmd", "s5cmd"),
         "--endpoint-url",
         store.endpoints()[0],
         "--numworkers",

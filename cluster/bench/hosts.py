@@ -12,6 +12,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import other_stores
 import systems
 from lib.fast import FastClient, Refused
 
@@ -141,18 +142,18 @@ class MinIO(Store):
     def start(self, host):
         drives = [f"http://{address(other)}:{self.port}{self.folder(other)}" for other in self.hosts]
         command = [self.program, "server", "--quiet", "--address", f"{address(host)}:{self.port}", *drives]
-        return self.network.spawn(host, *command, **systems.minio_variables(KEY, SECRET))
+        return self.network.spawn(host, *command, **other_stores.minio_variables(KEY, SECRET))
 
 
 class Garage(Store):
     def start(self, host):
         rpc, s3 = f"{address(host)}:{self.port + 2}", f"{address(host)}:{self.port}"
-        Path(f"{self.folder(host)}.toml").write_text(systems.garage_settings(self.folder(host), rpc, s3, SECRET))
+        Path(f"{self.folder(host)}.toml").write_text(other_stores.garage_settings(self.folder(host), rpc, s3, SECRET))
         return self.network.spawn(host, self.program, "-c", f"{self.folder(host)}.toml", "server", RUST_LOG="warn")
 
     def set_up(self):
         def garage(host, *words):
             return eventually(lambda: run(self.program, "-c", f"{self.folder(host)}.toml", *words))
 
-        systems.form_garage(garage, self.hosts, (KEY, SECRET))
+        other_stores.form_garage(garage, self.hosts, (KEY, SECRET))
         super().set_up()

@@ -8,9 +8,9 @@ import sys
 from pathlib import Path
 
 import pytest
-from bench.systems import MINIO_VERSION, from_conda, minio_variables
 from lib.cluster import BINARY, new_key, started
 from lib.identities import server
+from other_stores import MINIO_VERSION, from_conda, minio_variables
 from store import Store
 
 

@@ -8,12 +8,12 @@ import re
 import subprocess
 
 import pytest
-from bench.systems import MINIO_VERSION
 from lib.cluster import BINARY, code, wait_until
 from lib.identities import Key, allow, deny, policy, unique
 from lib.moves import MIB, Move, Tap, add_remote, client, history
 from lib.pages import REPOSITORY
 from lib.ports import PortBlock
+from other_stores import MINIO_VERSION
 from store import make_tree
 
 

@@ -8,9 +8,9 @@ import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import other_stores
 import pyarrow
 import pytest
-from bench import systems
 from lib.cluster import REPOSITORY, code, content, new_key, started
 from lib.identities import Key
 from lib.moves import MIB, Move, Tap, add_remote, client, rclone_remote
@@ -18,12 +18,12 @@ from lib.sites import Link, Pair
 from store import Program, Store
 
 deltalake = pytest.importorskip("deltalake")
-PEERS = {"Garage": systems.Garage, "SeaweedFS": systems.SeaweedFS}
+PEERS = {"Garage": other_stores.Garage, "SeaweedFS": other_stores.SeaweedFS}
 VERSIONS = {
     "Triolet": "0.4.0",
     "MinIO": "2025-01-20",
-    "Garage": systems.GARAGE_VERSION,
-    "SeaweedFS": systems.SEAWEEDFS_VERSION,
+    "Garage": other_stores.GARAGE_VERSION,
+    "SeaweedFS": other_stores.SEAWEEDFS_VERSION,
 }
 
 
