@@ -18,23 +18,27 @@ package struct RemoteBucket: RemoteStore {
 
     package func describe(_ key: ObjectKey, version: String?, copy: Version?) async throws(RemoteError) -> RemoteObject?
     {
-        let place = Place(bucket: self, key: key, version: version)
-        var response = try await place.send(.head)
-        // A failed HEAD is repeated as a GET: only the error's body tells a missing key from a missing bucket or a
-        // proxy's 404.
-        if (400..<500).contains(response.status) { response = try await place.send(.get) }
-        return try await self.object(in: response, at: place, copy: copy)
+        try await self.head(Place(bucket: self, key: key, version: version), copy: copy, needsGet: { _ in false })
     }
 
     /// Like ``describe(_:version:copy:)``, but also throws if the content is in an archive, which only a GET shows.
     package func inspect(_ key: ObjectKey, version: String?) async throws(RemoteError) -> RemoteObject? {
-        let place = Place(bucket: self, key: key, version: version)
+        try await self.head(Place(bucket: self, key: key, version: version), copy: nil) { headers in
+            ["GLACIER", "DEEP_ARCHIVE"].contains(headers.first("x-amz-storage-class"))
+                || headers.first("x-amz-archive-status") != nil
+        }
+    }
+
+    private func head(
+        _ place: Place,
+        copy: Version?,
+        needsGet: ([HeaderField]) -> Bool
+    ) async throws(RemoteError) -> RemoteObject? {
         var response = try await place.send(.head)
-        let mayBeArchived =
-            ["GLACIER", "DEEP_ARCHIVE"].contains(response.headers.first("x-amz-storage-class"))
-            || response.headers.first("x-amz-archive-status") != nil
-        if mayBeArchived || (400..<500).contains(response.status) { response = try await place.send(.get) }
-        return try await self.object(in: response, at: place, copy: nil)
+        // A failed HEAD is repeated as a GET: only the error's body tells a missing key from a missing bucket or a
+        // proxy's 404.
+        if (400..<500).contains(response.status) || needsGet(response.headers) { response = try await place.send(.get) }
+        return try await self.object(in: response, at: place, copy: copy)
     }
 
     package func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (any RemoteContent)? {

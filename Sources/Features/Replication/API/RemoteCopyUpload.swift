@@ -57,16 +57,18 @@ final class RemoteCopyUpload: Sendable {
     func run() async throws {
         var headers = self.attributes
         if self.version.encryption != nil { headers += try await self.encryption() }
-        do { try await self.send(headers: headers) } catch is UnequalParts {
+        do {
+            try await self.send(headers: headers, needsEqualParts: self.target.traits.has(.needsEqualParts))
+        } catch is UnequalParts {
+            try await self.send(headers: headers, needsEqualParts: true)
             self.target.traits.learn(.needsEqualParts)
-            try await self.send(headers: headers)
         }
     }
 
-    private func send(headers: [HeaderField]) async throws {
+    private func send(headers: [HeaderField], needsEqualParts: Bool) async throws {
         var headers = headers
         let isWholeCopy = self.twin?.object?.etag == self.version.etag && self.version.size <= Limit.objectBytes
-        let parts = isWholeCopy ? [] : try await self.parts()
+        let parts = isWholeCopy ? [] : try await self.parts(needsEqualParts: needsEqualParts)
         guard parts.isEmpty else { return try await self.send(parts, headers: headers) }
         let whole = 0..<self.version.size
         if let twin = self.twin {
@@ -150,12 +152,7 @@ final class RemoteCopyUpload: Sendable {
 
     private func md5(of range: Range<UInt64>) async throws -> [UInt8] {
         let reader = self.content.read(range)
-        var digest = Digest(.md5)
-        while let buffer = try await reader.next() {
-            try Task.checkCancellation()
-            unsafe buffer.withUnsafeReadableBytes { unsafe digest.update($0) }
-        }
-        return digest.finalize()
+        return try await Digest.md5 { try await reader.next() }
     }
 
     // MARK: Encryption
@@ -192,7 +189,7 @@ final class RemoteCopyUpload: Sendable {
 
     /// The version's original parts, so that the remote copy gets the same ETag; empty if the version is sent in one
     /// request.
-    private func parts() async throws -> [Part] {
+    private func parts(needsEqualParts: Bool) async throws -> [Part] {
         let size = self.version.size
         var parts: [Part] = []
         if let list = try await self.content.parts() {
@@ -215,7 +212,6 @@ final class RemoteCopyUpload: Sendable {
         }
         // An empty multipart object has no manifest that lists its parts, so its one empty part is made up here.
         if size == 0, self.version.isMultipart { return [Part(number: 1, range: 0..<0)] }
-        let needsEqualParts = self.target.traits.has(.needsEqualParts)
         if parts.last?.range.upperBound == size, parts.dropLast().allSatisfy({ $0.range.count >= Limit.partBytesMin }),
             !needsEqualParts || Self.areEqual(parts)
         {

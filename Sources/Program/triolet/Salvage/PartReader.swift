@@ -1,6 +1,7 @@
 import Cryptography
 import NIOCore
 import ObjectStore
+import S3Client
 import Salvage
 
 /// Reads the parts of a salvaged object twice, for their digests and for their requests.
@@ -38,11 +39,7 @@ final class PartReader {
     func md5(of range: Range<UInt64>) async throws -> [UInt8] {
         let cursor = try await self.cursor(at: range.lowerBound, after: self.digests)
         self.digests = (cursor, range.upperBound)
-        var digest = Digest(.md5)
-        while let buffer = try await cursor.next(before: range.upperBound) {
-            unsafe buffer.withUnsafeReadableBytes { unsafe digest.update($0) }
-        }
-        return digest.finalize()
+        return try await Digest.md5 { try await cursor.next(before: range.upperBound) }
     }
 
     /// A cursor at the start of `range`.

@@ -139,10 +139,8 @@ struct Concatenation: Sendable {
     private func tagsOfTarget() async throws -> [HeaderField] {
         var request = S3Request(.get, self.target.bucket, self.target.key)
         request.query = [("tagging", "")]
-        let tags = try await self.send(request).document().all("TagSet").flatMap(\.children).map { tag in
-            [tag["Key"], tag["Value"]].map { PercentEncoding.encode(($0 ?? "").utf8) }.joined(separator: "=")
-        }
-        return tags.isEmpty ? [] : [HeaderField("x-amz-tagging", tags.joined(separator: "&"))]
+        let tags = try await self.send(request).document().all("TagSet").flatMap(\.children)
+        return TagSet.headers(tags.map { Tag(key: $0["Key"] ?? "", value: $0["Value"] ?? "") })
     }
 
     private func send(_ request: S3Request) async throws -> S3Response {
