@@ -30,7 +30,8 @@ extension ChunkRepair {
         var isOpen: [RegisterKey: Bool] = [:]
         for entry in incomplete {
             let first = entry.chunk
-            let row = rows[first.manifest]?.first { $0.runs.contains { $0.contains(first) } }
+            // The manifest of a completed upload follows its parts, and counts although they are no longer open.
+            let row = rows[first.manifest]?.last { $0.runs.contains { $0.contains(first) } }
             if let row, case .part = row.key {
                 found.hasParts = true
                 // A part that cannot be read again counts as open.

@@ -30,6 +30,8 @@ package struct RepairBatch: Sendable {
     package var verifiesCopies = false
     /// The chunks of ``entries`` and ``stripes``, grouped by node.
     private(set) var chunks: [NodeID: [ChunkName]] = [:]
+    /// Each chunk of ``entries`` and the first of each stripe, since a part and a manifest may list the same.
+    private var added: Set<ChunkName> = []
 
     package init(_ mode: Mode = .all) { self.mode = mode }
 
@@ -57,6 +59,7 @@ package struct RepairBatch: Sendable {
     }
 
     package mutating func add(_ sized: SizedStripe, at locations: [NodeID], chunkBytes: Int = Limit.chunkBytes) {
+        guard self.added.insert(sized.stripe.first).inserted else { return }
         self.stripes.append((sized, locations, chunkBytes))
         for place in sized.places {
             self.chunks[locations[place], default: []].append(sized.stripe.chunk(at: place))
@@ -69,6 +72,7 @@ package struct RepairBatch: Sendable {
         isShort: Bool = false,
         _ primaryReplicas: [NodeID]
     ) {
+        guard self.added.insert(chunk).inserted else { return }
         self.entries.append(
             Entry(chunk: chunk, storageClass: storageClass, isShort: isShort, primaryReplicas: primaryReplicas)
         )

@@ -112,6 +112,29 @@ struct SurveyTests {
         }
     }
 
+    @Test("The content of an upload counts once while its parts and its manifest both list it")
+    func justCompleted() throws {
+        try Self.run { cluster in
+            for number in 0..<12 {
+                let upload = try await cluster[0].createUpload(object("k\(number)"))
+                var request = PutPartRequest(upload: upload, number: part(1))
+                request.announcedBytes = UInt64(Self.bytes)
+                let body = TestBody(content(Self.bytes, seed: UInt64(number)))
+                _ = try await cluster[0].complete(upload, [try await cluster[1].putPart(request, body: body)])
+            }
+            await cluster.wait()
+            for index in 0..<3 { await Self.fill([0, 1], of: index, cluster) }
+            await Self.fail([0, 1], of: 1, cluster)
+            let weakened = try await Self.repair(cluster)
+            #expect(weakened.deficit.stripes.values.reduce(0, +) == 12)
+            #expect(weakened.verdict(without: [cluster.nodes[2].storage.id]) == .losesContent)
+            await Self.fail([0, 1], of: 2, cluster)
+            let counted = try await Self.repair(cluster).deficit.lostChunks
+            let listed = try await Self.lost(cluster).count
+            #expect(listed > 0 && counted == listed)
+        }
+    }
+
     @Test("Lost objects and their copies are listed, block no stop, and count until they are deleted")
     func lostObjects() throws {
         try Self.run { cluster in
