@@ -31,6 +31,7 @@ struct DataDirectory: Sendable {
             )
         }
         try DirectoryFormat.check(path)
+        try Self.checkOverwritesNothing(path)
         let lockPath = path + "/lock"
         let lock: PlainFile
         do { lock = try PlainFile(lockPath, O_RDWR | O_CREAT) } catch {
@@ -53,6 +54,19 @@ struct DataDirectory: Sendable {
             try PlainFile.createDirectory(part, mode: 0o700)
         }
         return directory
+    }
+
+    /// Refuses a directory in which the first start would overwrite a file of another program.
+    private static func checkOverwritesNothing(_ path: String) throws(Failure) {
+        guard DirectoryFormat.ofCreation(path) == nil else { return }
+        for file in ["format", "lock", "ballast"].map({ path + "/" + $0 }) {
+            guard let bytes = try? PlainFile.status(of: file).bytes, bytes > 0 else { continue }
+            // An interrupted first start has left its process id.
+            if file.hasSuffix("/lock"), bytes < 16, (try? TextFile.read(file)).flatMap({ Int($0.trimmed()) }) != nil {
+                continue
+            }
+            throw Failure("a new node would overwrite \(file); give it an empty directory, or move that file")
+        }
     }
 
     private static func failure(_ path: String, error: SystemError) -> Failure {

@@ -1,6 +1,5 @@
 import AdminAPI
 package import Administration
-import ChunkStore
 import CommandSupport
 import Coordinator
 import FoundationEssentials
@@ -53,7 +52,7 @@ package enum NodeProcess {
         let registry = MetricsRegistry()
         MetricsSystem.bootstrap(registry)
         let group = MultiThreadedEventLoopGroup.singleton
-        let storage = try await self.openStorage(configuration)
+        let storage = try await NodeStorage(configuration)
         let cluster = try await self.connect(storage, configuration: configuration, group: group)
         let ports = try self.makePorts(
             on: cluster,
@@ -92,73 +91,6 @@ package enum NodeProcess {
         try outcome.get()
     }
 
-    /// The data directory of the node, opened.
-    private struct Storage {
-        let directory: DataDirectory
-        let root: NodeConfiguration.RootKey
-        let background: TaskBackground
-        let environment: Environment
-        let engine: RocksEngine
-        let node: StorageNode
-        let addresses: AddressFile
-        /// Whether the directory had cluster format 7.
-        let isMigrated: Bool
-    }
-
-    private static func openStorage(_ configuration: NodeConfiguration) async throws -> Storage {
-        let directory = try DataDirectory.open(configuration.node.data, reserveBytes: configuration.diskReserveBytes)
-        let root =
-            try configuration.root
-            ?? RootKeyFile.readOrCreate(in: directory.path, print: configuration.printsNewRootKey)
-        let background = TaskBackground()
-        let environment = Environment.system(background: background)
-        let engine = try await self.openEngine(directory, configuration: configuration)
-        let isMigrated = try await self.migrate(directory, engine, configuration: configuration, environment)
-        let node = try await self.openNode(
-            directory,
-            engine: engine,
-            environment: environment,
-            configuration: configuration
-        )
-
-        return Storage(
-            directory: directory,
-            root: root,
-            background: background,
-            environment: environment,
-            engine: engine,
-            node: node,
-            addresses: AddressFile(in: directory),
-            isMigrated: isMigrated
-        )
-    }
-
-    /// Migrates a directory of cluster format 7; returns false if it never had that format.
-    private static func migrate(
-        _ directory: DataDirectory,
-        _ engine: RocksEngine,
-        configuration: NodeConfiguration,
-        _ environment: Environment
-    ) async throws -> Bool {
-        let created = DirectoryFormat.ofCreation(directory.path)
-        let keys = configuration.coordinator.metadata.clusterKeys
-        do {
-            guard let migration = try await Format7Migration(of: engine, created: created, keys: keys) else {
-                return false
-            }
-            if !migration.isDone { Logger(label: "triolet.storage").info("migrating the rows from format 7") }
-            try await migration.run(on: engine, random: environment.random)
-            return true
-        } catch let error as EngineError {
-            throw Failure(unusable: directory.rows, error)
-        } catch let error as Format7Migration.MissingKey {
-            throw Failure(
-                "cannot migrate \(directory.path): encryption.key_file lacks the key of the webhook \(error.webhook)",
-                .unusable
-            )
-        }
-    }
-
     /// The node as a member of its cluster, with its connections to the other nodes and to other stores.
     private struct Cluster {
         let node: ClusterNode
@@ -170,7 +102,7 @@ package enum NodeProcess {
     }
 
     private static func connect(
-        _ storage: Storage,
+        _ storage: NodeStorage,
         configuration: NodeConfiguration,
         group: MultiThreadedEventLoopGroup
     ) async throws -> Cluster {
@@ -234,7 +166,7 @@ package enum NodeProcess {
 
     private static func makePorts(
         on cluster: Cluster,
-        _ storage: Storage,
+        _ storage: NodeStorage,
         configuration: NodeConfiguration,
         registry: MetricsRegistry,
         group: MultiThreadedEventLoopGroup
@@ -306,7 +238,7 @@ package enum NodeProcess {
 
     /// The background jobs that only a real process has; those of every node are in `ClusterNode.workers`.
     private static func workers(
-        of storage: Storage,
+        of storage: NodeStorage,
         _ cluster: Cluster,
         configuration: NodeConfiguration,
         logger: Logger
@@ -332,7 +264,7 @@ package enum NodeProcess {
     private static func services(
         of ports: Ports,
         _ cluster: Cluster,
-        _ storage: Storage,
+        _ storage: NodeStorage,
         configuration: NodeConfiguration,
         logger: Logger
     ) -> [any Service] {
@@ -356,55 +288,6 @@ package enum NodeProcess {
             DrainService(delay: configuration.s3.drainDelay, startup: cluster.startup, connections: gateway.connections)
         )
         return services
-    }
-
-    private static func openNode(
-        _ directory: DataDirectory,
-        engine: RocksEngine,
-        environment: Environment,
-        configuration: NodeConfiguration
-    ) async throws -> StorageNode {
-        do {
-            return try await StorageNode.open(
-                disk: try FileDirectory.open(directory.chunks),
-                further: configuration.node.disks.map { DiskLocation(directory: $0) },
-                engine: engine,
-                environment: environment,
-                settings: try configuration.storageNode(in: directory),
-                logger: Logger(label: "triolet.storage")
-            )
-        } catch let error as StorageNodeError { throw Failure(unusable: directory.path, error) }
-    }
-
-    private static func openEngine(
-        _ directory: DataDirectory,
-        configuration: NodeConfiguration
-    ) async throws -> RocksEngine {
-        let path = directory.rows
-        let syncs = SyncInstruments(.rows)
-        var settings = RocksSettings(blockCacheBytes: configuration.rowCacheBytes)
-        settings.fit(reserveBytes: configuration.diskReserveBytes)
-        if let bytes = configuration.memory?.memtableBytes {
-            settings.writeBufferBytes = min(settings.writeBufferBytes, bytes)
-        }
-        let ballast = directory.ballast
-        // Opening replays the write-ahead log, which must not block an event loop.
-        let opened = await WorkerThreads.shared.run { [settings] in
-            defer { ballast.restore() }
-            return Result { () throws(EngineError) in
-                try RocksEngine(
-                    path: path,
-                    settings: settings,
-                    time: SystemTime(),
-                    makeRoom: { ballast.makeRoom(for: $0) },
-                    onSync: { syncs.synced(writes: $0) }
-                )
-            }
-        }
-        switch opened {
-        case .success(let engine): return engine
-        case .failure(let error): throw Failure(unusable: path, error)
-        }
     }
 
     /// Adds the setting and the address to errors of `start`.

@@ -1,6 +1,7 @@
 import CommandSupport
 import Foundation
 import NIOCore
+import StoreModel
 import TestSupport
 import Testing
 
@@ -69,6 +70,25 @@ struct LocalClusterTests {
         }
         #expect(failure?.description.contains("process \(getpid())") == true)
         #expect(try directoryInUse.space().sizeBytes > 0)
+    }
+
+    @Test("A first start overwrites no file of another program", arguments: ["format", "lock", "ballast"])
+    func foreignFile(name: String) throws {
+        let directory = try TemporaryDirectory()
+        let file = directory.path + "/" + name
+        try "my notes".write(toFile: file, atomically: false, encoding: .utf8)
+        let failure = #expect(throws: Failure.self) { try DataDirectory.open(directory.path, reserveBytes: 16 << 20) }
+        #expect(failure?.description.contains("would overwrite \(file)") == true)
+        #expect(try String(contentsOfFile: file, encoding: .utf8) == "my notes")
+    }
+
+    @Test("A first start that was interrupted can be repeated")
+    func interruptedStart() throws {
+        let directory = try TemporaryDirectory()
+        try "4711\n".write(toFile: directory.path + "/lock", atomically: false, encoding: .utf8)
+        try "".write(toFile: directory.path + "/format", atomically: false, encoding: .utf8)
+        _ = try DataDirectory.open(directory.path, reserveBytes: 16 << 20)
+        #expect(DirectoryFormat.ofCreation(directory.path) == .newest)
     }
 
     @Test("A root key is generated once, and only its owner can read the file")
