@@ -23,6 +23,8 @@ package struct S3Stream: Sendable {
     package let headers: [HeaderField]
     private let part: @Sendable () async throws -> ByteBuffer?
     private var progress: Progress?
+    /// The error in the body, once that has been read.
+    private var knownFailure: S3Failure?
 
     init(status: Int, headers: [HeaderField], next: @escaping @Sendable () async throws -> ByteBuffer?) {
         self.status = status
@@ -73,9 +75,17 @@ package struct S3Stream: Sendable {
 
     /// Reads the error of a response that is no success; without a readable body it has only the status.
     package func failure() async -> S3Failure {
+        if let knownFailure { return knownFailure }
         let body = (try? await self.bytes(upTo: 64 << 10)) ?? []
         var failure = S3Failure(status: self.status, body: body) ?? S3Failure(status: self.status)
         failure.retryAfter = self.headers.first("retry-after").flatMap { Int($0) }
         return failure
+    }
+
+    /// This response, after ``failure()`` has used up its body.
+    func failing(with failure: S3Failure) -> S3Stream {
+        var response = S3Stream(status: self.status, headers: self.headers) { nil }
+        response.knownFailure = failure
+        return response
     }
 }

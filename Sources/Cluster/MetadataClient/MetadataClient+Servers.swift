@@ -29,7 +29,7 @@ extension MetadataClient {
     /// - Throws: `RemoteError`, or a `ClusterError`.
     package func remote(_ name: String) async throws -> RemoteRecord {
         guard let remote = try await self.servers().remotes[name] else {
-            throw RemoteError(.sourceDenied, "the remote \(name) is deleted")
+            throw RemoteError(.sourceDenied, "there is no remote \(name)")
         }
         return remote
     }

@@ -170,6 +170,44 @@ def test_an_import_obeys_slow_down_and_loses_no_key(site, cloud):
     assert max(Counter(key for key, _ in arrivals).values()) == 2
 
 
+def once(is_throttled):
+    """A trait that answers the first of each such request with `SlowDown`."""
+    seen = set()
+
+    def trait(request):
+        name = request.method, request.key, str(request.query)
+        if is_throttled(request) and name not in seen:
+            seen.add(name)
+            return refusal(503, "SlowDown")
+
+    return trait
+
+
+def test_one_slow_down_fails_no_start_of_an_import(site, cloud):
+    cloud.put("far/a", b"1")
+    cloud.trait = once(lambda request: request.key == ".triolet-absent" or "versioning" in request.query)
+    name, _ = site.imported("--yes")
+    assert site.s3.get_object(Bucket=name, Key="a")["Body"].read() == b"1"
+
+
+def test_a_trial_outlasts_a_slow_down_and_needs_a_confirmation_after_an_outage(site, cloud):
+    site.put("tagged", Tagging="a=b")
+    throttles = once(lambda request: request.method == "PUT")
+    cloud.trait = lambda request: throttles(request) or request.headers.pop("x-amz-tagging", None) and None
+    assert '"tagged" has tags' in site.replicate(check=False).stderr
+    cloud.trait = lambda request: refusal(500, "InternalError") if request.method == "PUT" else None
+    asked = site.replicate(check=False)
+    assert asked.returncode == 2 and "has failed: 500 InternalError" in asked.stderr
+
+
+def test_a_slow_down_of_a_completion_keeps_the_parts(site, cloud):
+    site.replicate()
+    cloud.trait = once(lambda request: request.method == "POST" and "uploadId" in request.query)
+    upload(site.s3, {"Bucket": site.bucket, "Key": "large"}, {1: 5 * MIB, 2: 1})
+    site.wait()
+    assert "far/large" in cloud.objects and len(cloud.sent("PUT", "large")) == 2
+
+
 def test_the_plan_names_an_archived_object_but_no_restored_one(site, cloud):
     archived = refusal(403, "InvalidObjectState")
     cloud.trait = lambda request: archived if (request.method, request.key) == ("GET", "frozen") else None

@@ -13,7 +13,8 @@ extension S3Failure {
     package var isFromTarget: Bool { self.code == S3Error.Code.importFromItself.rawValue }
 
     package var error: RemoteError {
-        var error = RemoteError(self.problem, "\(self.status) \(self.code) \(self.message)")
+        let words = ["\(self.status)", self.code, self.message].filter { !$0.isEmpty }
+        var error = RemoteError(self.problem, words.joined(separator: " "))
         error.isOfTier = self.code == "XMinioBackendDown"
         error.slowDown = self.slowDown
         error.refusal = self.refusal

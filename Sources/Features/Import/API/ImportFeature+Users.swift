@@ -88,7 +88,7 @@ extension ImportFeature {
         let client: S3Client
         let archive: [UInt8]
         do throws(RemoteError) {
-            client = try self.remotes.connector.client(of: remote)
+            client = try self.remotes.connector.client(of: remote).patient
             archive = try await client.identityExport()
         } catch {
             throw RemoteError(error.problem, "users need a MinIO and its root key: \(error)")

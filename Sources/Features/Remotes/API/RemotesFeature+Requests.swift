@@ -28,10 +28,10 @@ extension RemotesFeature {
                 "without TLS objects travel readable, also encrypted ones: use https://, or accept that (--allow-http)"
             )
         }
-        if let region = try await self.connector.client(of: remote).check() {
+        if let region = try await self.connector.client(of: remote).patient.check() {
             document.region = document.region ?? region
             remote = try RemoteRecord(checking: document)
-            guard try await self.connector.client(of: remote).check() == nil else {
+            guard try await self.connector.client(of: remote).patient.check() == nil else {
                 throw RemoteError(.sourceDenied, "it demands the region \(region)")
             }
         }
@@ -98,7 +98,7 @@ extension RemotesFeature {
     /// The function must not be inlined, or Swift 6.3 crashes in a release build.
     @inline(never)
     package func client(of name: String, importingInto target: ImportTarget? = nil) async throws -> S3Client {
-        try self.connector.client(of: try await self.remote(name), importingInto: target)
+        try self.connector.client(of: try await self.remote(name), importingInto: target).patient
     }
 
     package func remote(_ name: String) async throws -> RemoteRecord {

@@ -26,7 +26,7 @@ final class RemoteCopyUpload: Sendable {
     private struct UnequalParts: Error {}
 
     private static let parallelParts = 4
-    /// How often one part is tried, so that a short outage does not restart the upload of a large object.
+    /// How often one request of an upload is tried, so that a short outage does not restart a large one.
     private static let attemptsMax = 5
     /// The part size for a large object whose original parts are unknown, or are refused.
     private static let partBytes: UInt64 = 64 << 20
@@ -249,15 +249,20 @@ final class RemoteCopyUpload: Sendable {
             let completion = upload.completionRequest(
                 of: parts.map { .init($0.number, etag: etags[$0.number] ?? "", checksum: $0.checksum) }
             )
-            // The target's key is checked again, because the parts may have taken hours, and some stores ignore the
-            // condition of the completion.
-            if !self.isTriolet { try await self.target.checkUnchanged(self.old) }
             do {
-                try await self.target.replace(self.old, by: self.version) { try await self.write(completion.with($0)) }
+                // After any other error the completion may have taken effect.
+                try await self.retrying(where: { $0.slowDown != nil }) { try await self.complete(by: completion) }
             } catch let error as RemoteError where error.refusal == .parts && !self.isTriolet && !Self.areEqual(parts) {
                 throw UnequalParts()
             }
         }
+    }
+
+    private func complete(by completion: S3Request) async throws {
+        // The target's key is checked again, because the parts may have taken hours, and some stores ignore the
+        // condition of the completion.
+        if !self.isTriolet { try await self.target.checkUnchanged(self.old) }
+        try await self.target.replace(self.old, by: self.version) { try await self.write(completion.with($0)) }
     }
 
     /// Sends the parts, several at a time.
@@ -270,35 +275,44 @@ final class RemoteCopyUpload: Sendable {
                 if index >= Self.parallelParts, let (number, etag) = try await group.next() {
                     etags[number] = etag
                 }
-                group.addTask { (part.number, try await self.send(part, of: upload)) }
+                group.addTask {
+                    let etag = try await self.retrying(where: { $0.problem == .sourceUnavailable }) {
+                        try await self.send(part, of: upload)
+                    }
+                    return (part.number, etag)
+                }
             }
             while let (number, etag) = try await group.next() { etags[number] = etag }
             return etags
         }
     }
 
-    private func send(_ part: Part, of upload: MultipartUpload, attempt: Int = 1) async throws -> String {
+    private func send(_ part: Part, of upload: MultipartUpload) async throws -> String {
         let request = upload.request(ofPart: part.number)
-        do {
-            if let twin = self.twin, !part.range.isEmpty {
-                let range = HeaderField(
-                    "x-amz-copy-source-range",
-                    "bytes=\(part.range.lowerBound)-\(part.range.upperBound - 1)"
-                )
-                let headers = self.source(twin) + (part.range.count == self.version.size ? [] : [range])
-                return try await self.write(request.with(headers)).document()["ETag"] ?? ""
-            }
-            var headers = [HeaderField("content-md5", Base64.text(part.md5))]
-            if let checksum = part.checksum { headers.append(Self.header(of: checksum)) }
-            return try await self.write(request.with(headers), content: part.range)[header: "etag"] ?? ""
-        } catch let error as RemoteError
-            where error.problem == .sourceUnavailable && attempt < Self.attemptsMax && !Task.isCancelled
-        {
-            await self.target.client.time.sleep(
-                for: max(.seconds((attempt - 1) * (attempt - 1)), error.slowDown ?? .zero)
+        if let twin = self.twin, !part.range.isEmpty {
+            let range = HeaderField(
+                "x-amz-copy-source-range",
+                "bytes=\(part.range.lowerBound)-\(part.range.upperBound - 1)"
             )
-            return try await self.send(part, of: upload, attempt: attempt + 1)
+            let headers = self.source(twin) + (part.range.count == self.version.size ? [] : [range])
+            return try await self.write(request.with(headers)).document()["ETag"] ?? ""
         }
+        var headers = [HeaderField("content-md5", Base64.text(part.md5))]
+        if let checksum = part.checksum { headers.append(Self.header(of: checksum)) }
+        return try await self.write(request.with(headers), content: part.range)[header: "etag"] ?? ""
+    }
+
+    private func retrying<Value>(
+        where mayRepeat: (RemoteError) -> Bool,
+        _ request: () async throws -> Value
+    ) async throws -> Value {
+        for failures in 0..<Self.attemptsMax - 1 {
+            do { return try await request() } catch let error as RemoteError where mayRepeat(error) && !Task.isCancelled
+            {
+                await self.target.client.time.sleep(for: max(.seconds(failures * failures), error.slowDown ?? .zero))
+            }
+        }
+        return try await request()
     }
 
     /// Creates a multipart upload at the remote copy's key, runs `body` with it, and aborts the upload if `body`
@@ -317,7 +331,11 @@ final class RemoteCopyUpload: Sendable {
                 create: { request in
                     try await self.target.storing(request.headers) { try await self.write(request.with($0)) }.document()
                 },
-                abort: { _ = try? await self.write($0.abortRequest) },
+                abort: { upload in
+                    _ = try? await self.retrying(where: { $0.slowDown != nil }) {
+                        try await self.write(upload.abortRequest)
+                    }
+                },
                 body: body
             )
         } catch is S3Failure { throw RemoteError(.sourceInvalid, "its answer has no UploadId") }

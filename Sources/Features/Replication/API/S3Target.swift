@@ -16,7 +16,7 @@ extension S3Connector: TargetConnector {
         let client = try self.client(of: remote)
         return S3Target(
             client: client,
-            profile: try await TargetProfile(of: target, asking: client),
+            profile: try await TargetProfile(of: target, asking: client.patient),
             traits: self.traits(of: target.bucket, at: remote),
             throttle: throttle
         )

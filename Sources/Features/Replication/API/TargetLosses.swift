@@ -24,7 +24,9 @@ struct TargetLosses {
             let key = String(decoding: target.prefix, as: UTF8.self) + name
             trial = try await TargetTrial(of: s3, bucket: target.bucket, key: key)
         } catch {
-            self.warnings = ["the trial of what \(target) can store has failed: \(error)"]
+            let failure = "the trial of what \(target) can store has failed: \(error)"
+            // Another attempt may show losses, whereas a refusal stays.
+            if error.problem == .sourceUnavailable { self.risks = [failure] } else { self.warnings = [failure] }
             return
         }
         if !trial.keepsMarks {

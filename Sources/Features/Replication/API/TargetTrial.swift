@@ -66,7 +66,7 @@ struct TargetTrial {
         } catch { throw RemoteError(after: error) }
     }
 
-    private var client: S3Client { self.target.client }
+    private var client: S3Client { self.target.client.patient }
 
     private func remove(version: String?) async throws {
         let query = [("versionId", self.target.profile.keepsVersions ? version : nil)]
