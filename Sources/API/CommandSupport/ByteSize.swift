@@ -29,6 +29,16 @@ package enum ByteSize {
         return bytes
     }
 
+    /// Parses the value of `--bandwidth` into bytes a second, with or without "/s".
+    package static func bandwidth(_ text: String) throws(Failure) -> UInt64 {
+        let size = text.hasSuffix("/s") ? String(text.dropLast(2)) : text
+        // "100Mb" means bits to some people, and bytes to others.
+        guard !size.contains(/[KMGT]b$/), let bytes = self.bytes(size) else {
+            throw Failure("invalid --bandwidth \"\(text)\" (expected bytes a second, for example 50MB)", .usage)
+        }
+        return bytes
+    }
+
     /// Formats a size for output, such as "64.0 MiB" or "12 bytes".
     package static func text(bytes: UInt64) -> String {
         let units: [(String, UInt64)] = [("TiB", 40), ("GiB", 30), ("MiB", 20), ("KiB", 10)]

@@ -13,6 +13,15 @@ package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugS
         self.init(String(value.reversed().drop(while: \.isNewline).reversed()))
     }
 
+    /// Whether this is what a template or `jq` writes for a missing value, and so can be guessed.
+    package var isPlaceholder: Bool {
+        ["null", "none", "nil", "undefined", "<no value>", "<nil>"].contains(self.text.lowercased())
+            || self.text.wholeMatch(of: /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|\$[A-Z_]+/) != nil
+    }
+
+    /// What to say about the origin of such a secret.
+    package static let placeholderRefusal = "is a placeholder, as a template leaves for a missing value (give a secret)"
+
     package var description: String { "(secret)" }
     package var debugDescription: String { self.description }
 }
@@ -40,6 +49,9 @@ package enum SecretFile {
         guard !secret.isEmpty else { throw Refused(description: "\(path) is empty") }
         guard !secret.hasControlCharacter else {
             throw Refused(description: "the first line of \(path) has a control character (end it with LF or CRLF)")
+        }
+        guard !Secret(secret).isPlaceholder else {
+            throw Refused(description: "the first line of \(path) \(Secret.placeholderRefusal)")
         }
         return Secret(secret)
     }

@@ -310,6 +310,7 @@ package struct NodeConfiguration: Sendable {
 
     private static func admin(_ reader: inout SettingReader) -> Admin? {
         let token = reader.secret("admin.token", file: "admin.token_file")
+        if token?.text.contains(where: \.isNewline) == true { reader.addError("admin.token has several lines") }
         let hosts = reader.list("admin.hosts")
         for host in hosts where host.contains(where: { ":/".contains($0) }) {
             reader.refuse(host, of: "admin.hosts", expected: "names without a port")

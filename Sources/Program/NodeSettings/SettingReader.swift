@@ -93,6 +93,7 @@ package struct SettingReader {
         if let given = self.values[key] {
             let secret = Secret(value: given.text)
             if secret.text != given.text { self.changedSecrets.append(given.origin) }
+            if secret.isPlaceholder { self.addError("\(given.origin) \(Secret.placeholderRefusal)") }
             guard secret.text.isEmpty else { return secret }
             // An unset variable of a template must not turn a protection off.
             if !self.isGiven(fileKey) { self.addError("\(given.origin) is empty (give a value, or remove it)") }

@@ -67,9 +67,11 @@ struct YAMLError: Error, Hashable, CustomStringConvertible {
 
     /// On the heap, since the parser has a pointer to itself.
     private let parser: UnsafeMutablePointer<yaml_parser_t>
+    private let bytes: UnsafeBufferPointer<UInt8>
 
     /// `bytes` must be valid until ``close()``.
     init(_ bytes: UnsafeBufferPointer<UInt8>) {
+        unsafe self.bytes = bytes
         unsafe self.parser = .allocate(capacity: 1)
         guard unsafe yaml_parser_initialize(self.parser) == 1 else {
             preconditionFailure("no memory for a YAML parser")
@@ -122,17 +124,26 @@ struct YAMLError: Error, Hashable, CustomStringConvertible {
         }
     }
 
+    /// Why libyaml has stopped.
+    private var problem: YAMLError {
+        let state = unsafe self.parser.pointee
+        let text = unsafe Array(self.bytes)
+        let lineFeed = UInt8(ascii: "\n")
+        // For a forbidden character libyaml has only an offset.
+        let index =
+            unsafe state.error == YAML_READER_ERROR
+            ? text.prefix(state.problem_offset).count { $0 == lineFeed } : Int(state.problem_mark.line)
+        let line = text.split(separator: lineFeed, omittingEmptySubsequences: false).dropFirst(index).first ?? []
+        let hasTab = line.prefix { $0 <= UInt8(ascii: " ") }.contains(UInt8(ascii: "\t"))
+        let reason = unsafe state.problem.map { unsafe String(cString: $0) } ?? "invalid"
+        return YAMLError(line: index + 1, reason: reason + (hasTab ? " (indent with spaces, not with tabs)" : ""))
+    }
+
     /// The next event with content, or the end of a collection or of the text.
     private func next() throws(YAMLError) -> Located {
         while true {
             var event = unsafe yaml_event_t()
-            guard unsafe yaml_parser_parse(self.parser, &event) == 1 else {
-                let problem = unsafe self.parser.pointee.problem
-                throw YAMLError(
-                    line: Int(unsafe self.parser.pointee.problem_mark.line) + 1,
-                    reason: unsafe problem.map { unsafe String(cString: $0) } ?? "invalid"
-                )
-            }
+            guard unsafe yaml_parser_parse(self.parser, &event) == 1 else { throw self.problem }
             defer { unsafe yaml_event_delete(&event) }
             let line = Int(unsafe event.start_mark.line) + 1
             switch unsafe event.type {

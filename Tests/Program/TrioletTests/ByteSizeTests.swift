@@ -6,6 +6,14 @@ import Testing
 @testable import triolet
 
 struct ByteSizeTests {
+    @Test("A bandwidth may end with /s, and is never in bits")
+    func bandwidths() throws {
+        #expect(try ["50MB", "50MB/s", "50 mb/s"].map(ByteSize.bandwidth) == [50_000_000, 50_000_000, 50_000_000])
+        for text in ["100Mb", "1Gb/s", "100Mbit", "100Mbps"] {
+            #expect(throws: Failure.self) { try ByteSize.bandwidth(text) }
+        }
+    }
+
     @Test(
         "Sizes are read as people and other programs spell them",
         arguments: [

@@ -27,8 +27,25 @@ struct SavedSettingsTests {
         #expect(loaded.admin.token == Secret("from-the-file"))
         #expect(loaded.log.auditFile == nil)
         #expect(try self.load("admin: {token: null}").admin.token == nil)
-        #expect(try self.load("admin: {token: 'null'}").admin.token == Secret("null"))
+        #expect(try self.load("node: {name: 'null'}").node.name == "null")
         #expect(self.error("admin: {tokn: null}").contains("unknown setting admin.tokn"))
+    }
+
+    @Test(
+        "What a template leaves for a missing value is no secret",
+        arguments: ["null", "None", "<no value>", "${TOKEN}", "$ADMIN_TOKEN", "$(cat token)", "{{ .Values.token }}"]
+    )
+    func placeholders(text: String) throws {
+        let file = try self.directory.file("token", text + "\n")
+        #expect(self.error("admin: {token_file: \(file)}").contains("\(file) is a placeholder"))
+        #expect(self.error("admin: {token: '\(text)'}").contains("is a placeholder"))
+        #expect(self.error("", ["TRIOLET_PEER_SECRET": text]).contains("TRIOLET_PEER_SECRET is a placeholder"))
+        #expect(try self.load("admin: {token: 'a\(text)'}").admin.token == Secret("a" + text))
+    }
+
+    @Test("A token that no header can carry is refused")
+    func tokenWithLines() {
+        #expect(self.error("admin:\n  token: |\n    one\n    two\n").contains("admin.token has several lines"))
     }
 
     @Test("A Boolean may have capitals, and a secret keeps them")

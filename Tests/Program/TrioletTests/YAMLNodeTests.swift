@@ -44,6 +44,14 @@ struct YAMLNodeTests {
         #expect(error?.description.contains("secret") == false)
     }
 
+    @Test("An error names the line of a control character, and a tab as its cause")
+    func causes() {
+        let control = #expect(throws: YAMLError.self) { try YAMLNode.parse("a: 1\nb: 2\n\u{1A}") }
+        #expect(control?.line == 3)
+        let tab = #expect(throws: YAMLError.self) { try YAMLNode.parse("a:\n\tb: 2\n") }
+        #expect(tab?.line == 2 && tab?.reason.contains("not with tabs") == true)
+    }
+
     @Test("Nesting is bounded")
     func depth() {
         let text = String(repeating: "[", count: 500) + String(repeating: "]", count: 500)

@@ -46,6 +46,9 @@ def test_a_list_of_keys_may_have_a_bom_crlf_and_blank_lines(move, tmp_path):
     move.run()
     (tmp_path / "keys").write_text("a\ngröße\n", encoding="cp1252")
     assert "key 2 of" in move.command("finish", move.bucket, "--keys", tmp_path / "keys", status=2)
+    for encoding in "utf-16-le", "utf-16-be":
+        (tmp_path / "keys").write_text("a\nb\n", encoding=encoding)
+        assert "save it in UTF-8" in move.command("finish", move.bucket, "--keys", tmp_path / "keys", status=2)
     (tmp_path / "keys").write_text("a\ngröße\n\n", encoding="utf-8-sig", newline="\r\n")
     assert move.finish("--keys", tmp_path / "keys").state == "done"
 

@@ -7,6 +7,7 @@ extension AdminJSON {
     /// `JSONDecoder` ignores a field that is unknown or repeated, so a misspelled `expires` would give a key that never
     /// expires. Such fields are refused. Responses are decoded without this check, since later releases add fields.
     package static func decode<Value: Decodable>(_ type: Value.Type, input bytes: [UInt8]) throws(AdminError) -> Value {
+        let bytes = Array(bytes.trimmingPrefix("\u{FEFF}".utf8))
         let json: JSONValue
         do { json = try JSONReader.value(of: bytes) } catch {
             throw AdminError(.invalid, "invalid JSON in line \(error.line) (expected \(error.expected))")

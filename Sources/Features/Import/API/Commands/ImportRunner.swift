@@ -25,7 +25,7 @@ struct ImportRunner: ParsableArguments {
             throw Failure("cannot read \(path)", .usage)
         }
         var request = RunRequest(mode: mode)
-        request.bytesPerSecond = try self.bandwidth.map(ByteSize.argument)
+        request.bytesPerSecond = try self.bandwidth.map(ByteSize.bandwidth)
         guard request.bytesPerSecond ?? .max >= RunRequest.rateMin else {
             throw Failure("--bandwidth is at least 64KiB", .usage)
         }
@@ -107,6 +107,10 @@ private struct KeyListFile {
             self.unread = self.unread.dropFirst(name.count + 1)
             if separator != 0, name.last == UInt8(ascii: "\r") { name.removeLast() }
             if name.isEmpty { continue }
+            // Such a file would give one key for each letter.
+            guard !name.elementsEqual("\n".utf8) else {
+                throw Failure("\(self.path) has lines and NUL bytes, as UTF-16 has (save it in UTF-8)", .usage)
+            }
             self.count += 1
             guard let key = ObjectKey(Array(name)) else {
                 let cause = name.count > Limit.keyBytes ? "has more than \(Limit.keyBytes) bytes" : "is not UTF-8"

@@ -50,7 +50,7 @@ extension ReplicationCommand {
             }
             var request = ReplicationRequest(target: self.to, deletions: deletions)
             request.delegated = self.delegate
-            request.bytesPerSecond = try self.bandwidth.map(ByteSize.argument)
+            request.bytesPerSecond = try self.bandwidth.map(ByteSize.bandwidth)
             request.resyncSeconds = try self.resyncEvery.map { try DurationText.seconds($0, of: "--resync-every") }
             request.points = self.points
             request.pointSeconds = try self.pointsEvery.map { try DurationText.seconds($0, of: "--points-every") }
