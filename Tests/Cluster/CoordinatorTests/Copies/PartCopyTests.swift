@@ -1,6 +1,6 @@
 import ChunkClient
-import Coordinator
 import Maintenance
+import Manifests
 import NIOCore
 import ObjectStore
 import SimulatedRuntime
@@ -9,6 +9,7 @@ import TestSupport
 import Testing
 
 @testable import ClusterSupport
+@testable import Coordinator
 
 @Suite(.slow)
 struct PartCopyTests {
@@ -26,6 +27,11 @@ struct PartCopyTests {
 
     private static func slice(_ content: ByteBuffer, _ range: Range<UInt64>) -> ByteBuffer? {
         content.getSlice(at: Int(range.lowerBound), length: range.count)
+    }
+
+    /// A read of an object with a small tail holds a reference, until the worker of long reads finds it ended.
+    private static func endReads(at coordinator: Coordinator) async {
+        await coordinator.manifests.protectLongReads(olderThan: .zero)
     }
 
     @Test("Any range of a source becomes a part with the same bytes")
@@ -67,6 +73,7 @@ struct PartCopyTests {
             try await cluster[2].delete(object("s"))
             await cluster.collectAll()
             #expect(try await cluster[2].get(object("d")) == whole)
+            await Self.endReads(at: cluster[2])
             try await cluster[2].delete(object("d"))
             await cluster.collectAll()
             await cluster.collectAll()
@@ -327,6 +334,7 @@ struct PartCopyTests {
                 await cluster.collectAll()
             }
             #expect(try await cluster[1].get(object("3")) == expected)
+            await Self.endReads(at: cluster[1])
             try await cluster[1].delete(object("3"))
             for _ in 0..<4 { await cluster.collectAll() }
             #expect(cluster.chunks == 0)
