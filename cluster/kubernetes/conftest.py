@@ -59,8 +59,9 @@ class Release:
             *(f"--set={value}" for value in values),
         ).stdout
 
-    def upgrade(self, *values, check=True):
+    def upgrade(self, *values, emptied=(), check=True):
         command = ["upgrade", "triolet", str(REPOSITORY / "deploy/helm"), "--reuse-values", "--wait", "--timeout=10m"]
+        command += [f"--set-json={name}=[]" for name in emptied]
         return self.run("helm", *command, *(f"--set={value}" for value in values), check=check)
 
     def triolet(self, *arguments):

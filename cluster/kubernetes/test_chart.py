@@ -259,7 +259,7 @@ def test_the_token_of_a_service_account_reads_a_bucket(empty):
     # What leaves the values loses its access, also if nothing stays.
     empty.triolet("role", "enable", "web")
     assert "AccessKeyId" in assume("web", "triolet")
-    empty.upgrade("identities.roles=null", "identities.users=null", "identities.groups=null", "webhooks=null")
+    empty.upgrade(emptied=["identities.roles", "identities.users", "identities.groups", "webhooks"])
     assert "AccessDenied" in assume("web", "triolet") and "app" not in empty.triolet("webhook", "list")
     assert json.loads(empty.triolet("user", "show", "moved", "--json"))["disabled"]
 

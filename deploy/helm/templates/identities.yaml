@@ -7,6 +7,8 @@
 {{- $account := "/var/run/secrets/kubernetes.io/serviceaccount" }}
 {{- range $identities.issuers }}
 {{- if .kubernetes }}{{ $_ := merge . (dict "ca_file" (print $account "/ca.crt") "token_file" (print $account "/token")) }}{{ end }}
+{{- /* The field is the chart's own, and an import refuses fields that it does not know. */}}
+{{- $_ := unset . "kubernetes" }}
 {{- end }}
 # Issuers and webhooks may have secrets.
 apiVersion: v1
