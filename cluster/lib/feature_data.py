@@ -19,7 +19,7 @@ from pathlib import Path
 from .cluster import BINARY, QUICK, digest, started
 from .dataset import text
 from .disks import add_disks, start_again
-from .identities import Key, allow, deny, policy_file
+from .identities import Key, allow, deny, policy, policy_file
 from .inventory import CUSTOMER_KEY, inventory, line, optional
 from .moves import add_remote
 from .receiver import ALL_EVENTS, subscribe
@@ -156,6 +156,30 @@ def write_identities(cluster):
         cluster.command(*command.split())
 
 
+def write_rollbacks_and_managed_users(cluster, s3):
+    """Leaves a rollback whose key has failed as `WidensAccess`, one that restores rights, and a withdrawn user."""
+    name, is_open = {"Bucket": "guarded", "Key": "a"}, {"StringEquals": {"s3:ExistingObjectTag/class": "open"}}
+    s3.create_bucket(Bucket="guarded")
+    denial = deny("s3:GetObjectAcl", "guarded/*", Principal="*", Condition=is_open)
+    s3.put_bucket_policy(Bucket="guarded", Policy=policy(denial))
+    s3.put_object(**name, Body=text(5, 20_000), Tagging="class=closed")
+    cluster.command("snapshot", "create", "guarded", "--name", "old")
+    s3.put_object(**name, Body=text(6, 20_000))
+    rollback = ["snapshot", "rollback", "guarded", "old", "--yes"]
+    refused = cluster.command(*rollback, check=False)
+    assert refused.returncode == 1 and "--restore-rights" in refused.stdout + refused.stderr, refused
+    cluster.command(*rollback, "--restore-rights")
+    cluster.command("key", "grant", BOB[0], "guarded", "--snapshots")
+
+    file = cluster.directory / "managed.json"
+    for names in ["dora", "emil"], ["dora"]:
+        users = [{"name": user, "policies": ["readers"]} for user in names]
+        file.write_text(
+            json.dumps({"format": 2, "keys": [], "buckets": [], "quotas": [], "identities": {"users": users}})
+        )
+        cluster.command("settings", "import", str(file), "--managed-as", "chart")
+
+
 def write_pending_work(cluster, s3):
     """Leaves an event that no receiver takes, a key that a paused replication has not sent, and an open import."""
     s3.create_bucket(Bucket="source")
@@ -218,6 +242,7 @@ def record(program, version):
             write_appends_and_planes(cluster, s3)
             write_site(cluster, s3)
             write_identities(cluster)
+            write_rollbacks_and_managed_users(cluster, s3)
             write_pending_work(cluster, s3)
             lines = describe(cluster)
             for process in cluster.served.values():
